@@ -23,6 +23,17 @@ type History struct {
 	MayShareRequest  bool            `json:"may_share_request,omitempty"`  // the event stores no request, but the last event of its batch may
 }
 
+// HasSeveralAddresses reports whether the event was delivered to more than one URL.
+func (h *History) HasSeveralAddresses() bool {
+	ids := map[string]bool{}
+	for i := range h.Timeline {
+		if id := h.Timeline[i].URLID; id != "" {
+			ids[id] = true
+		}
+	}
+	return len(ids) > 1
+}
+
 // A TimelineEntry is a group of similar deliveries, an inbox attempt, an operator's decision
 // or a check of the event's marker.
 type TimelineEntry struct {

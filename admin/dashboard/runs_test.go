@@ -77,3 +77,18 @@ func TestEventLeftOutOfItsBatchIsNotASecondRun(t *testing.T) {
 	f.shows(f.eventPath("evt_1"), "Duplicate removed from its batch")
 	f.omits(f.eventPath("evt_1"), "second run")
 }
+
+func TestTimelineShowsAddressesOnlyIfTheyDiffer(t *testing.T) {
+	f := newFixture(t)
+	f.put("evt_1", lock.Record{State: lock.StateDone, Attempt: 1})
+	f.log("evt_1", deliverylog.Entry{Result: "fresh", Details: deliverylog.Details{Host: "a.example", URLID: "1f"}})
+	f.omits(f.eventPath("evt_1"), "(URL")
+
+	other := deliverylog.Entry{Key: lock.KeyOf("shop", "stripe", "evt_1"), Count: 1, First: time.Now(), Last: time.Now(), Result: "replay"}
+	other.ID = deliverylog.NewDecision(other).ID
+	other.Details = deliverylog.Details{Host: "b.example", URLID: "9c"}
+	if err := f.service.DeliveryLog.Write(t.Context(), []deliverylog.Entry{other}); err != nil {
+		t.Fatal(err)
+	}
+	f.shows(f.eventPath("evt_1"), "at a.example (URL 1f)", "at b.example (URL 9c)")
+}
