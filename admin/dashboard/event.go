@@ -52,5 +52,5 @@ func (h *handler) event(ctx context.Context, v *visit) (*view, error) {
 			e.LastResponse = entry
 		}
 	}
-	return &view{Template: "event", Title: "Event " + display.Shortened(history.Event.Key, 60), Live: true, Revision: revision(history.Event), Data: e}, nil
+	return &view{Template: "event", Title: "Event " + display.ShortKey(history.Event.Key, 60), Live: true, Revision: revision(history.Event), Data: e}, nil
 }

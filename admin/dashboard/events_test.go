@@ -5,6 +5,7 @@ import (
 	"html"
 	"net/url"
 	"regexp"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -235,4 +236,12 @@ func TestQueuesScreenCountsOneDuplicateInTheSingular(t *testing.T) {
 		return fleet.Replica{ID: "one", State: fleet.ReplicaUp, Load: fleet.Load{Queues: []fleet.Queue{queue}}}
 	}
 	f.shows("/queues", "1 duplicate ·", "1 redelivery<")
+}
+
+func TestLongKeyKeepsItsEnd(t *testing.T) {
+	f := newFixture(t)
+	key := strings.Repeat("tenant", 12) + "/invoice_4471"
+	f.put(key, lock.Record{State: lock.StateUnknown})
+	f.shows("/waiting", "/invoice_4471</span>")
+	f.shows(f.eventPath(key), "/invoice_4471</bdi>")
 }

@@ -60,7 +60,7 @@ var templates = sync.OnceValue(func() *template.Template {
 		"lines": display.Lines, "noDeliveryLog": display.NoDeliveryLog, "outcome": display.Outcome,
 		"lateAdvice": func() string { return display.LateAdvice }, "runAgain": display.RunAgain,
 		"runs": display.Runs, "outlook": display.Outlook, "relative": display.Relative, "remarks": display.Remarks,
-		"shortened": display.Shortened, "stakes": display.Stakes,
+		"shortened": display.Shortened, "shortKey": display.ShortKey, "stakes": display.Stakes,
 		"effectNote": display.EffectNote, "kind": display.Kind, "verdict": display.Verdict,
 		"inboxLines": display.InboxLines, "inboxState": display.InboxState, "entryTitle": display.EntryTitle, "atomicShare": display.AtomicShare,
 		"attemptTitle": display.AttemptTitle, "attemptNote": display.AttemptNote, "stepLines": display.StepLines,
