@@ -94,6 +94,11 @@ func (h *handler) loginForm(ctx context.Context, v *visit) (*view, error) {
 		return nil, nil
 	}
 	s, err := h.Sessions.Redeem(ctx, v.Form.Get("ticket"))
+	if cookie, missing := v.Cookie(v.cookieName()); missing == nil && errors.Is(err, admin.ErrTicketUsed) {
+		if current, _ := h.Sessions.Check(ctx, cookie.Value); current != nil { // as after a second click on the link
+			return v.redirect("/")
+		}
+	}
 	if err != nil {
 		return loginView("/", linkProblem(err)+" Run `oncegate dashboard` to get a new link, or enter a token."), nil
 	}

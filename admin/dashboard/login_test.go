@@ -125,3 +125,15 @@ func TestStalledStoreDelaysNeitherLoginNorLogout(t *testing.T) {
 		}
 	})
 }
+
+func TestUsedLinkOpensTheDashboardOnlyWithASession(t *testing.T) {
+	f := newFixture(t)
+	target := "/login?ticket=" + f.ticket(operator)
+	f.send("", target, nil)
+	for lifetime, want := range map[time.Duration]int{time.Hour: http.StatusSeeOther, -time.Second: http.StatusUnauthorized} {
+		w := f.send(admin.NewSession(viewer, "", lifetime).Cookie(), target, nil)
+		if cookie := w.Header().Get("Set-Cookie"); w.Code != want || cookie != "" {
+			t.Errorf("with a session for %v: got %d and the cookie %q, want %d and none", lifetime, w.Code, cookie, want)
+		}
+	}
+}
