@@ -79,3 +79,11 @@ func TestAdviceForAMissingAgentNamesInitIfItSetUpTheSite(t *testing.T) {
 		})
 	}
 }
+
+func TestAdviceAboutAScannerDoesNotNestItsConditions(t *testing.T) {
+	withSite(t, func(s *site) {
+		s.unverified(outcome.SignatureUnverifiable, 1, time.Minute)
+		got := health.Check(s.t.Context(), s.service).Routes[0].Problems[0].NextStep
+		wantText(s.t, got, "the requests came from a scanner, and nothing is left to do. If the body was too large")
+	})
+}

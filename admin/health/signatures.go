@@ -38,12 +38,12 @@ func (f *Facts) unverified(r *config.Route, s *fleet.Signals) []Problem {
 		Kind: KindUnverified, Warning: true, Notify: n >= persistentCount, Count: n,
 		Reason: fmt.Sprintf("Unverified requests were %s: %d in the last day (the latest: %s).", fateOfUnverified(r), n, s.Unverified.Detail),
 	}
-	const scanner = "If the provider lists no failed deliveries, they came from a scanner. Otherwise: "
+	const scanner = "If the provider lists no failed deliveries, the requests came from a scanner, and nothing is left to do. "
 	switch {
 	case s.Unverified.Last.Equal(s.Unchecked):
 		p.NextStep = scanner + findUnchecked
 	case !r.RequiresSignature():
-		p.NextStep = scanner + "Change the route's `key`, and resend the events."
+		p.NextStep = scanner + "If it lists some, change the route's `key`, and resend the events."
 	case signaturesPass(s):
 		p.Reason += " Signatures pass again."
 		p.NextStep = "Nothing is left to do, unless the provider keeps listing failed deliveries. In that case: " + otherEndpoint
