@@ -58,15 +58,14 @@ func (j *job) outgoing(a *lock.Attempt) (*delivery.Delivery, http.Header) {
 	return j.Delivery, batchHeader(j.Delivery, scope, keys, attempts)
 }
 
-// split returns the batch without the events that are done, and the keys of its remaining items.
-// ok is false if the app must receive the original request.
+// split returns the batch without done events and repeated items, and the keys of its remaining
+// items. ok is false if the app must receive the original request.
 func (j *job) split(attempts map[string]int) (_ *delivery.Delivery, keys []string, ok bool) {
 	r, v := j.Route, j.Values
 	hasDone := len(attempts) < len(v.Keys)
 	hasCopies := len(v.Items) > len(v.Keys)
-	forced := r.Batch == config.BatchSplit && (hasDone || hasCopies)
-	ifValid := r.Batch == config.BatchSplitIfValid && hasDone
-	if !forced && !ifValid {
+	allNew := !hasDone && !hasCopies
+	if r.Batch == config.BatchWhole || allNew {
 		return nil, nil, false
 	}
 
@@ -85,7 +84,7 @@ func (j *job) split(attempts map[string]int) (_ *delivery.Delivery, keys []strin
 	if signed, err := signing.Transfer(r.Verifier, &original, unsigned); err == nil {
 		return signed, rest.Keys, true
 	}
-	return unsigned, rest.Keys, forced
+	return unsigned, rest.Keys, r.Batch == config.BatchSplit
 }
 
 // batchHeader returns the request headers for a batch, including the lists of its events'

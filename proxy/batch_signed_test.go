@@ -195,12 +195,12 @@ func TestSplitSignsWithTheSecretOfTheDelivery(t *testing.T) {
 	}
 }
 
-func TestDefaultKeepsBatchWithoutDoneEvents(t *testing.T) {
+func TestDefaultRemovesIdenticalItemsOfOneBatch(t *testing.T) {
 	t.Parallel()
 	f := newPresetFixture(t, newMem(), "gocardless", "")
-	body := eventsOf("e1", "e1", "e2")
-	f.expect(f.signed(body), 200, "fresh")
-	f.app.last(t).wantBody(t, body)
+	f.expect(f.signed(eventsOf("e1", "e1", "e2")), 200, "fresh")
+	f.app.last(t).wantBody(t, eventsOf("e1", "e2"))
+	f.wantReceived(t, "1", "2")
 }
 
 // The app may check the preset's signature, which oncegate then cannot replace.

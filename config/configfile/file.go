@@ -330,8 +330,8 @@ type routeSpec struct {
 	Each *string `yaml:"each"`
 	// What the app receives if a batch contains both new events and events that are done.
 	//   - whole: The original request.
-	//   - split: Only the new events, signed with the same secret. If the provider signs with a
-	//     private key, use this only if the app does not verify the signature.
+	//   - split: Only the new events, without identical copies of an item, signed with the same secret.
+	//     If the provider signs with a private key, use this only if the app does not verify the signature.
 	//
 	// Default: from the preset, or `whole`
 	Batch *string `yaml:"batch" oneof:"whole split"`
