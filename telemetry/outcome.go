@@ -151,7 +151,7 @@ func (t *Telemetry) print(ctx context.Context, report *outcome.Report, span trac
 	}
 	text("would_reject", string(report.Rejection))
 	text("error", string(report.Error))
-	text("detail", outcome.Cut(report.Detail))
+	text("detail", outcome.CutDetail(report.Detail))
 	if span.IsValid() {
 		text("trace_id", span.TraceID().String())
 	}

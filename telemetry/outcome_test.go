@@ -49,7 +49,7 @@ func TestLogLine(t *testing.T) {
 			outcome.Report{Route: "stripe", Result: outcome.Fresh, Key: strings.Repeat("k", 16<<10), Detail: strings.Repeat("é", 1000)},
 			map[string]any{
 				"level": "INFO", "msg": "delivery", "route": "stripe", "result": "fresh",
-				"key": strings.Repeat("k", 224) + "... (16384 bytes)", "detail": strings.Repeat("é", 112) + "... (2000 bytes)",
+				"key": strings.Repeat("k", 224) + "... (16384 bytes)", "detail": strings.Repeat("é", 304) + "... (2000 bytes)",
 			},
 		},
 	} {

@@ -33,7 +33,7 @@ type rejectionRing struct {
 func (r *rejectionRing) note(report *outcome.Report) {
 	kept := outcome.Report{
 		At: report.At, Route: report.Route, Result: report.Result, Status: report.Status, Remote: report.Remote,
-		Rejection: report.Rejection, Error: report.Error, Detail: outcome.Cut(report.Detail),
+		Rejection: report.Rejection, Error: report.Error, Detail: outcome.CutDetail(report.Detail),
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

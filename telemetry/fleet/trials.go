@@ -51,7 +51,7 @@ func trialsOf(report *outcome.Report, now time.Time) Trials {
 	if report.Trial == "" {
 		return nil
 	}
-	example := TrialExample{At: now, Remote: report.Remote, Status: report.Status, Detail: outcome.Cut(report.Detail)}
+	example := TrialExample{At: now, Remote: report.Remote, Status: report.Status, Detail: outcome.CutDetail(report.Detail)}
 	return Trials{report.Trial: {Count: 1, Examples: []TrialExample{example}}}
 }
 
