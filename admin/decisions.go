@@ -44,6 +44,16 @@ const (
 	RetryStarted    RetryResult = "started"    // the attempt is running, or its end was not recorded
 )
 
+// The ways in which a retry of several events ends. All but the first are reasons to skip the rest.
+const (
+	RetryFinished    RetryResult = "finished"     // every event had its turn
+	RetryInterrupted RetryResult = "interrupted"  // the operator stopped it, or the client disconnected
+	RetryShutdown    RetryResult = "shutdown"     // the replica was stopping
+	RetryAppFailed   RetryResult = "app_failed"   // MaxFailures requests in a row failed, the last one at the app
+	RetryStoreFailed RetryResult = "store_failed" // the same, but the last one at the store
+	RetryBlocked     RetryResult = "blocked"      // the same, but the last one had another obstacle, such as a lock
+)
+
 // An AuditQuery selects a page of the audit log.
 type AuditQuery struct {
 	From, To time.Time // inclusive; zero leaves an end open
