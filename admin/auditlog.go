@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"time"
 
+	"oncegate/lock"
 	"oncegate/telemetry/deliverylog"
 	"oncegate/telemetry/outcome"
 )
@@ -102,6 +105,54 @@ func (svc *Service) auditEntry(req *Decision, o *Outcome) deliverylog.Entry {
 		details.Ended = string(RetryAllowed)
 	}
 	return deliverylog.NewDecision(deliverylog.Entry{Key: svc.keyOf(o.Ref()), Route: o.Scope, Result: string(req.Action), Details: details})
+}
+
+// A bulkEntry is the audit log's entry for a retry of several events.
+type bulkEntry struct {
+	svc    *Service
+	entry  deliverylog.Entry
+	totals deliverylog.RetryTotals
+	newer  int // the number of events' entries since the last write
+}
+
+// rewriteAfter is the number of events' entries after which a bulkEntry is written again. That keeps it
+// near the top of the audit log, even if the replica crashes.
+const rewriteAfter = 25
+
+func (svc *Service) newBulkEntry(req *Decision) *bulkEntry {
+	scope := req.Events[0].Scope
+	if slices.ContainsFunc(req.Events, func(ref Ref) bool { return ref.Scope != scope }) {
+		scope = ""
+	}
+	entry := deliverylog.NewDecision(deliverylog.Entry{
+		Key: lock.Key{Namespace: svc.Namespace, Scope: scope}, Route: scope, Result: BulkRetry, Details: deliverylog.Details{Who: req.Who, Why: req.Reason},
+	})
+	return &bulkEntry{svc: svc, entry: entry, totals: deliverylog.RetryTotals{Selected: len(req.Events)}}
+}
+
+func (b *bulkEntry) count(ctx context.Context, outcomes []Outcome) {
+	for i := range outcomes {
+		outcomes[i].CountIn(&b.totals.Counts)
+		if outcomes[i].audited != nil {
+			b.newer++
+		}
+	}
+	if b.newer >= rewriteAfter {
+		b.write(ctx, RetryStarted)
+	}
+}
+
+// write saves the entry as the newest one, unless only one event was selected.
+func (b *bulkEntry) write(ctx context.Context, result RetryResult) {
+	if b.totals.Selected == 1 {
+		return
+	}
+	b.newer = 0
+	b.entry.Last = time.Now()
+	b.entry.Ended = string(result)
+	b.entry.Totals = new(b.totals)
+	// A retry goes on without the log. The events' own entries report that in Outcome.Unlogged.
+	_ = b.svc.writeAuditLog(ctx, []deliverylog.Entry{b.entry})
 }
 
 // whyNoAuditLog returns the reason for which svc.DeliveryLog is nil.

@@ -2,11 +2,14 @@ package admin_test
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 
 	"oncegate/admin"
+	"oncegate/admin/display"
 	"oncegate/lock"
+	"oncegate/telemetry/deliverylog"
 	"oncegate/telemetry/outcome"
 )
 
@@ -68,6 +71,76 @@ func TestSkippedEventNamesWhatStoppedTheRetry(t *testing.T) {
 		withShop(t, oldSecret, func(t *testing.T, s *shop) {
 			if got := s.retryUntil(c)[14].Error; !strings.Contains(got, c.advice) {
 				t.Errorf("if %s, the last event is %q, want %q in that", name, got, c.advice)
+			}
+		})
+	}
+}
+
+func (s *shop) bulkEntries() []deliverylog.Entry {
+	return slices.DeleteFunc(slices.Clone(s.audit.entries), func(e deliverylog.Entry) bool { return e.Result != admin.BulkRetry })
+}
+
+func TestBulkEntryHasTheTotalsAndTheReasonForStopping(t *testing.T) {
+	for name, c := range stops {
+		withShop(t, oldSecret, func(t *testing.T, s *shop) {
+			var want display.Summary
+			for _, o := range s.retryUntil(c) {
+				want.Add(&o)
+			}
+			entries := s.bulkEntries()
+			if len(entries) != 1 {
+				t.Fatalf("if %s, the retry has %d entries, want 1", name, len(entries))
+			}
+			if got := entries[0].Totals; got.Selected != 15 || got.Counts != want.Counts || got.Skipped == 0 {
+				t.Errorf("if %s, the totals are %+v, want 15 selected and %s", name, got, want)
+			}
+			if got := entries[0].Ended; got != string(c.result) {
+				t.Errorf("if %s, the retry ended as %q, want %q", name, got, c.result)
+			}
+		})
+	}
+}
+
+func TestBulkEntryIsWrittenFirstAndStaysAmongTheNewest(t *testing.T) {
+	withShop(t, oldSecret, func(t *testing.T, s *shop) {
+		s.check(s.svc.Retry(t.Context(), s.hold(60), func(admin.Progress) {
+			at := slices.IndexFunc(s.audit.entries, func(e deliverylog.Entry) bool { return e.Result == admin.BulkRetry })
+			if newer := len(s.audit.entries) - 1 - at; at < 0 || newer > 30 {
+				t.Fatalf("the retry's entry has the index %d of %d, want one of the last 30", at, len(s.audit.entries))
+			}
+			if e := s.audit.entries[at]; e.Ended != string(admin.RetryStarted) || e.Who != "alice" || e.Why != "checked" {
+				t.Fatalf("during the retry, its entry is %+v, want the operator, the reason and no end", e.Details)
+			}
+		}))
+		if got := s.bulkEntries()[0].Ended; got != string(admin.RetryFinished) {
+			t.Errorf("the retry ended as %q, want finished", got)
+		}
+	})
+}
+
+func TestRetryOfOneEventHasNoBulkEntry(t *testing.T) {
+	withShop(t, oldSecret, func(t *testing.T, s *shop) {
+		s.decide(s.hold(1), "1 of 1 succeeded", 1)
+		if got := s.bulkEntries(); len(got) > 0 {
+			t.Errorf("got %+v, want no entry", got)
+		}
+	})
+}
+
+// A stalledLog is a delivery log whose writes never finish.
+type stalledLog struct{ deliverylog.Store }
+
+func (stalledLog) Write(ctx context.Context, _ []deliverylog.Entry) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+func TestBulkRetryNeedsNoAuditLog(t *testing.T) {
+	for _, log := range []deliverylog.Store{nil, stalledLog{}} {
+		withShop(t, oldSecret, func(t *testing.T, s *shop) {
+			s.svc.DeliveryLog = log
+			if o := s.decide(s.hold(3), "3 of 3 succeeded", 3)[0]; o.Unlogged == "" {
+				t.Errorf("with the log %T, the outcome does not report the missing entry", log)
 			}
 		})
 	}

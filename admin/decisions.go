@@ -10,6 +10,7 @@ import (
 	"io"
 	"iter"
 	"slices"
+	"strconv"
 	"time"
 
 	"oncegate/lock"
@@ -18,16 +19,29 @@ import (
 
 // A LogEntry is one entry in the audit log.
 type LogEntry struct {
-	At         time.Time   `json:"at"`                   // the time of the action
-	Action     string      `json:"action"`               // an event action, or pause, resume or drain for an inbox or queue
+	At         time.Time   `json:"at"`                   // the time of the action; for bulk-retry, of its end or latest progress
+	Action     string      `json:"action"`               // an event action, bulk-retry for a retry of several events, or pause, resume or drain for an inbox or queue
 	Who        string      `json:"who"`                  // the operator
 	Reason     string      `json:"reason"`               // the operator's reason
-	Route      string      `json:"route"`                // the affected route, or the event's scope
+	Route      string      `json:"route"`                // the affected route, or the events' scope; empty if they have several
 	Digest     lock.Digest `json:"digest,omitzero"`      // the SHA-256 of the event key
 	Key        string      `json:"key,omitempty"`        // the event key, unless the event was forgotten
 	Unreadable bool        `json:"unreadable,omitempty"` // the operator, reason and key are corrupt, or their encryption key is missing
 
-	Result RetryResult `json:"result,omitempty"` // how a retry ended: succeeded, failed, unanswered, not_sent, scheduled, allowed or started
+	// How a retry ended: succeeded, failed, unanswered, not_sent, scheduled, allowed or started. For
+	// bulk-retry: finished, interrupted, shutdown, app_failed, store_failed, blocked or started.
+	Result RetryResult              `json:"result,omitempty"`
+	Totals *deliverylog.RetryTotals `json:"totals,omitempty"` // for bulk-retry, what became of the events
+}
+
+// BulkRetry is the LogEntry.Action of a retry of several events. Each event also has its own entry,
+// unless it was skipped.
+const BulkRetry = "bulk-retry"
+
+// LeftEvents reports whether e is a BulkRetry that may have left events unfinished.
+func (e LogEntry) LeftEvents() bool {
+	t := e.Totals
+	return t != nil && (e.Result == RetryStarted || t.NotSent+t.Failed+t.Skipped > 0)
 }
 
 // A RetryResult is the way in which an operator's retry ended.
@@ -99,8 +113,8 @@ func (svc *Service) Decisions(ctx context.Context, q AuditQuery) (AuditPage, err
 	for i := range entries {
 		e := &entries[i]
 		page.Decisions = append(page.Decisions, LogEntry{
-			At: e.First, Action: e.Result, Who: e.Who, Reason: e.Why, Route: e.Route, Digest: e.Key.Digest, Key: e.Text, Unreadable: e.Unreadable,
-			Result: RetryResult(e.Ended),
+			At: e.Last, Action: e.Result, Who: e.Who, Reason: e.Why, Route: e.Route, Digest: e.Key.Digest, Key: e.Text, Unreadable: e.Unreadable,
+			Result: RetryResult(e.Ended), Totals: e.Totals,
 		})
 	}
 	if len(entries) == q.Limit {
@@ -138,7 +152,7 @@ func continueAfter(q *deliverylog.Query, cursor string) bool {
 // first error, and writes nothing if the first page fails.
 func ExportDecisions(w io.Writer, pages iter.Seq2[[]LogEntry, error]) error {
 	out := csv.NewWriter(w)
-	rows := [][]string{{"at", "action", "route", "key", "who", "reason", "digest", "result"}}
+	rows := [][]string{{"at", "action", "route", "key", "who", "reason", "digest", "result", "selected", "succeeded", "scheduled", "not_sent", "failed", "skipped"}}
 	for page, err := range pages {
 		if err != nil {
 			return err
@@ -148,10 +162,16 @@ func ExportDecisions(w io.Writer, pages iter.Seq2[[]LogEntry, error]) error {
 			if e.Digest != (lock.Digest{}) {
 				digest = e.Digest.String()
 			}
-			rows = append(rows, []string{
+			totals := make([]string, 6)
+			if t := e.Totals; t != nil {
+				for i, n := range []int{t.Selected, t.Succeeded, t.Scheduled, t.NotSent, t.Failed, t.Skipped} {
+					totals[i] = strconv.Itoa(n)
+				}
+			}
+			rows = append(rows, append([]string{
 				e.At.UTC().Format(time.RFC3339), e.Action, inertCell(e.Route), inertCell(e.Key), inertCell(e.Who), inertCell(e.Reason), digest,
 				string(e.Result),
-			})
+			}, totals...))
 		}
 		if err := out.WriteAll(rows); err != nil {
 			return err

@@ -2,10 +2,14 @@ package dashboard
 
 import (
 	"fmt"
+	"net/url"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
+	"oncegate/admin"
 	"oncegate/lock"
 	"oncegate/telemetry/deliverylog"
 )
@@ -38,4 +42,15 @@ func TestAuditLogPagesShowEveryEntryOnce(t *testing.T) {
 	if len(seen) != entries {
 		t.Errorf("the pages show %d entries, want %d", len(seen), entries)
 	}
+}
+
+func TestAuditLogShowsWhatARetryHasLeft(t *testing.T) {
+	withRetry(t, 30, "unknown", func(f *fixture, s *admin.Session, form url.Values, _ *atomic.Int64) {
+		f.log("evt_other", deliverylog.Entry{})
+		f.post(s, "/decide", form)
+		f.shows("/audit", "30 events</b> on stripe", "still running, or its end was not recorded", "View the unfinished events")
+		time.Sleep(time.Minute)
+		f.shows("/audit", "10 of 30 failed, 20 skipped. It stopped because 10 retries in a row failed; check the app")
+		f.shows(f.linkOn("/audit", "View the unfinished events"), "evt_29")
+	})
 }

@@ -2,9 +2,16 @@ package display
 
 import "oncegate/admin"
 
-// RetryEnding returns a sentence that tells how a retry in the audit log ended.
-func RetryEnding(result admin.RetryResult) string {
-	switch result {
+// RetryEnding tells how a retry in the audit log ended.
+func RetryEnding(e admin.LogEntry) string {
+	if e.Totals != nil && e.Result != admin.RetryStarted {
+		text := Sentence(Summary{Counts: e.Totals.Counts}.String())
+		if why := e.Result.WhyStopped(); why != "" {
+			text += " " + Sentence("It stopped because "+why)
+		}
+		return text
+	}
+	switch e.Result {
 	case admin.RetrySucceeded:
 		return "The stored request was sent, and succeeded."
 	case admin.RetryFailed:

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"oncegate/admin"
+	"oncegate/telemetry/deliverylog"
 	"oncegate/telemetry/outcome"
 )
 
@@ -74,13 +75,9 @@ func retryResult(o *admin.Outcome) string {
 	return fmt.Sprintf("%s: sent the stored request, but %s (attempt %d, status %d)", status, cause, run.Attempt, run.Status)
 }
 
-// A Summary counts the outcomes of one action. Each outcome is in exactly one count.
+// A Summary counts the outcomes of one action.
 type Summary struct {
-	Succeeded int
-	Scheduled int // made due in the inbox
-	NotSent   int // waiting for a delivery
-	Failed    int
-	Skipped   int // left unchanged
+	deliverylog.Counts
 	// Unlogged is why a decision is missing from the audit log, or "".
 	Unlogged string
 }
@@ -88,22 +85,8 @@ type Summary struct {
 // Add counts o.
 func (s *Summary) Add(o *admin.Outcome) {
 	s.Unlogged = cmp.Or(s.Unlogged, o.Unlogged)
-	switch {
-	case o.Failed():
-		s.Failed++
-	case !o.Applied():
-		s.Skipped++
-	case o.RetryMethod == admin.RetrySchedule:
-		s.Scheduled++
-	case o.AwaitsDelivery():
-		s.NotSent++
-	default:
-		s.Succeeded++
-	}
+	o.CountIn(&s.Counts)
 }
-
-// Total returns the number of outcomes.
-func (s Summary) Total() int { return s.Succeeded + s.Scheduled + s.NotSent + s.Failed + s.Skipped }
 
 // String returns a text such as "28 of 30 succeeded, 2 failed".
 func (s Summary) String() string {

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"oncegate/admin"
+	"oncegate/admin/display"
 	"oncegate/lock"
 )
 
@@ -37,6 +38,15 @@ RESULT is how a retry ended:
   scheduled   the event became due in the inbox
   allowed     nothing was sent, but the next delivery may run
   started     the retry is still running, or its end was not recorded
+
+A retry of several events also has one entry with the action bulk-retry. If it has left
+events unfinished, its totals follow the table. Its RESULT is started, or one of these:
+  finished      every event had its turn
+  interrupted   the operator stopped it, or the command lost its connection
+  shutdown      oncegate was stopping
+  app_failed    ten retries in a row failed, the last one at the app
+  store_failed  ten retries in a row failed, the last one at the store
+  blocked       ten retries in a row failed, the last one for another reason
 
 With Redis, each replica has its own audit log, so repeat the command with --admin
 for every replica.`,
@@ -120,6 +130,7 @@ func (p *program) auditPages(ctx context.Context, flags *adminFlags, q admin.Aud
 
 func (p *program) printDecisions(pages iter.Seq2[[]admin.LogEntry, error]) error {
 	rows := [][]string{{timeTitle, "ACTION", "ROUTE", keyTitle, "RESULT", "WHO", "REASON"}}
+	var unfinished []admin.LogEntry
 	for page, err := range pages {
 		if err != nil {
 			return err
@@ -129,8 +140,14 @@ func (p *program) printDecisions(pages iter.Seq2[[]admin.LogEntry, error]) error
 			if key == "" && e.Digest != (lock.Digest{}) && !e.Unreadable {
 				key = "(forgotten)"
 			}
+			if e.Totals != nil {
+				key = "(" + count(e.Totals.Selected, "event") + ")"
+			}
+			if e.LeftEvents() {
+				unfinished = append(unfinished, e)
+			}
 			rows = append(rows, []string{
-				e.At.UTC().Format(lastSeenLayout), e.Action, e.Route, orDash(key), orDash(string(e.Result)), orDash(e.Who), orDash(e.Reason),
+				e.At.UTC().Format(lastSeenLayout), e.Action, orDash(e.Route), orDash(key), orDash(string(e.Result)), orDash(e.Who), orDash(e.Reason),
 			})
 		}
 	}
@@ -139,5 +156,12 @@ func (p *program) printDecisions(pages iter.Seq2[[]admin.LogEntry, error]) error
 		p.noteSite()
 		return err
 	}
-	return writeTable(p.stdout, rows)
+	err := writeTable(p.stdout, rows)
+	for _, e := range unfinished {
+		fmt.Fprintf(p.stderr, "%s at %s: %s\n", e.Action, e.At.UTC().Format(lastSeenLayout), display.RetryEnding(e))
+	}
+	if len(unfinished) > 0 {
+		fmt.Fprintln(p.stderr, "to see what is left, run `oncegate events list --status unfinished`")
+	}
+	return err
 }

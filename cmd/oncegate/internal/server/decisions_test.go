@@ -17,6 +17,7 @@ import (
 	"oncegate/engine/enginetest"
 	"oncegate/lock"
 	"oncegate/queue/dispatch"
+	"oncegate/telemetry/deliverylog"
 	"oncegate/telemetry/fleet"
 	"oncegate/telemetry/outcome"
 )
@@ -29,6 +30,7 @@ var histories = flag.Uint64("histories", 24, "the number of seeds for TestDecisi
 //   - The app receives no stored request that a plan lacked, unless the inbox was going to send it anyway.
 //   - If nothing interferes, a decision is applied as planned, and the app receives all that was planned.
 //   - A probe delivery meets what the event or the plan predicted.
+//   - The audit log's totals of a retry equal its outcomes, unless a kill has left it without an end.
 //   - The counts equal the lists, or are lower after a kill.
 func TestDecisionsDoWhatTheirPlansSay(t *testing.T) {
 	seeds := *histories
@@ -54,6 +56,8 @@ type history struct {
 	events []string // the events that have been delivered
 	paused bool
 	killed bool
+	// decisions counts the decisions, so that each has its own reason.
+	decisions int
 	// announced has, for each event that the operator expects to be sent from the store, the events
 	// that its request may contain.
 	announced map[string][]string
@@ -322,12 +326,40 @@ func (h *history) decide() {
 	}
 	before := len(h.received(0))
 	h.announce(plan)
+	h.decisions++
+	d.Reason = fmt.Sprint("decision ", h.decisions)
+	replica := slices.Index(h.replicas[:], r)
 	outcomes, killed := h.apply(r, d)
 	for _, o := range outcomes {
 		h.logf("    %s is %s: %s %s %+v", o.Key, o.Status, o.Code, o.Error, o.Run)
 	}
+	h.checkBulkEntry(h.replicas[replica], d, outcomes, killed)
 	if undisturbed && !killed {
 		h.checkOutcomes(plan, outcomes, before)
+	}
+}
+
+// checkBulkEntry compares the audit log's entry for a whole decision with the decision's outcomes.
+func (h *history) checkBulkEntry(r *replica, d admin.Decision, outcomes []admin.Outcome, killed bool) {
+	page, err := r.operator.Decisions(h.t.Context(), admin.AuditQuery{Limit: admin.MaxLimit})
+	h.check(err)
+	entries := slices.DeleteFunc(page.Decisions, func(e admin.LogEntry) bool { return e.Action != admin.BulkRetry || e.Reason != d.Reason })
+	want := 0
+	if d.Action == admin.ActionRetry && len(d.Events) > 1 && outcomes != nil {
+		want = 1
+	}
+	if len(entries) != want {
+		h.t.Fatalf("the audit log has %d entries for the whole decision, want %d", len(entries), want)
+	}
+	if want == 0 || killed && entries[0].Result == admin.RetryStarted {
+		return
+	}
+	totals := deliverylog.RetryTotals{Selected: len(d.Events)}
+	for i := range outcomes {
+		outcomes[i].CountIn(&totals.Counts)
+	}
+	if e := entries[0]; *e.Totals != totals || e.Result == admin.RetryStarted {
+		h.t.Fatalf("the retry's entry is %s with %+v, want an end with %+v", e.Result, *e.Totals, totals)
 	}
 }
 
