@@ -50,6 +50,9 @@ func (svc *Service) auditResults(ctx context.Context, outcomes []Outcome) {
 		}
 		o.audited.State = string(o.Status)
 		o.audited.Ended = string(runResult(o.Run))
+		if o.Run.endedAs(outcome.Failed) {
+			o.audited.EndedWith = o.Run.Status
+		}
 		sent = append(sent, o)
 		entries = append(entries, *o.audited)
 	}

@@ -31,6 +31,7 @@ type LogEntry struct {
 	// How a retry ended: succeeded, failed, unanswered, not_sent, scheduled, allowed or started. For
 	// bulk-retry: finished, interrupted, shutdown, app_failed, store_failed, blocked or started.
 	Result RetryResult              `json:"result,omitempty"`
+	Status int                      `json:"status,omitempty"` // for a retry that failed, the response's HTTP status
 	Totals *deliverylog.RetryTotals `json:"totals,omitempty"` // for bulk-retry, what became of the events
 }
 
@@ -114,7 +115,7 @@ func (svc *Service) Decisions(ctx context.Context, q AuditQuery) (AuditPage, err
 		e := &entries[i]
 		page.Decisions = append(page.Decisions, LogEntry{
 			At: e.Last, Action: e.Result, Who: e.Who, Reason: e.Why, Route: e.Route, Digest: e.Key.Digest, Key: e.Text, Unreadable: e.Unreadable,
-			Result: RetryResult(e.Ended), Totals: e.Totals,
+			Result: RetryResult(e.Ended), Status: e.EndedWith, Totals: e.Totals,
 		})
 	}
 	if len(entries) == q.Limit {
@@ -152,7 +153,10 @@ func continueAfter(q *deliverylog.Query, cursor string) bool {
 // first error, and writes nothing if the first page fails.
 func ExportDecisions(w io.Writer, pages iter.Seq2[[]LogEntry, error]) error {
 	out := csv.NewWriter(w)
-	rows := [][]string{{"at", "action", "route", "key", "who", "reason", "digest", "result", "selected", "succeeded", "scheduled", "not_sent", "failed", "skipped"}}
+	rows := [][]string{{
+		"at", "action", "route", "key", "who", "reason", "digest", "result",
+		"status", "selected", "succeeded", "scheduled", "not_sent", "failed", "skipped",
+	}}
 	for page, err := range pages {
 		if err != nil {
 			return err
@@ -162,6 +166,10 @@ func ExportDecisions(w io.Writer, pages iter.Seq2[[]LogEntry, error]) error {
 			if e.Digest != (lock.Digest{}) {
 				digest = e.Digest.String()
 			}
+			status := ""
+			if e.Status != 0 {
+				status = strconv.Itoa(e.Status)
+			}
 			totals := make([]string, 6)
 			if t := e.Totals; t != nil {
 				for i, n := range []int{t.Selected, t.Succeeded, t.Scheduled, t.NotSent, t.Failed, t.Skipped} {
@@ -170,7 +178,7 @@ func ExportDecisions(w io.Writer, pages iter.Seq2[[]LogEntry, error]) error {
 			}
 			rows = append(rows, append([]string{
 				e.At.UTC().Format(time.RFC3339), e.Action, inertCell(e.Route), inertCell(e.Key), inertCell(e.Who), inertCell(e.Reason), digest,
-				string(e.Result),
+				string(e.Result), status,
 			}, totals...))
 		}
 		if err := out.WriteAll(rows); err != nil {

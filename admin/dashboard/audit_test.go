@@ -54,3 +54,11 @@ func TestAuditLogShowsWhatARetryHasLeft(t *testing.T) {
 		f.shows(f.linkOn("/audit", "View the unfinished events"), "evt_29")
 	})
 }
+
+func TestAuditLogMarksAFailedRetryAndShowsItsStatus(t *testing.T) {
+	withRetry(t, 1, "failed", func(f *fixture, s *admin.Session, form url.Values, _ *atomic.Int64) {
+		f.log("evt_other", deliverylog.Entry{})
+		f.post(s, "/decide", form)
+		f.shows("/audit", `class="badge is-failed"`, "failed with status 500")
+	})
+}

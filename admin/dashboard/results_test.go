@@ -25,7 +25,7 @@ func withRetry(t *testing.T, n int, result string, test func(f *fixture, s *admi
 		f.service.Resend = func(context.Context, string, []byte, lock.Reopenings) (admin.Run, error) {
 			sent.Add(1)
 			time.Sleep(time.Second)
-			return admin.Run{Result: result, Attempt: 2}, nil
+			return admin.Run{Result: result, Attempt: 2, Status: http.StatusInternalServerError}, nil
 		}
 		form := url.Values{"action": {"retry"}, "reason": {"r"}}
 		for i := range n {

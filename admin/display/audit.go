@@ -1,6 +1,10 @@
 package display
 
-import "oncegate/admin"
+import (
+	"fmt"
+
+	"oncegate/admin"
+)
 
 // RetryEnding tells how a retry in the audit log ended.
 func RetryEnding(e admin.LogEntry) string {
@@ -15,6 +19,9 @@ func RetryEnding(e admin.LogEntry) string {
 	case admin.RetrySucceeded:
 		return "The stored request was sent, and succeeded."
 	case admin.RetryFailed:
+		if e.Status != 0 { // an earlier release did not store it
+			return fmt.Sprintf("The stored request was sent, and failed with status %d.", e.Status)
+		}
 		return "The stored request was sent, and failed."
 	case admin.RetryUnanswered:
 		return "The stored request was sent, but the app did not respond."

@@ -32,7 +32,7 @@ delivery_log_retention. Times are in UTC. On a terminal, long values are truncat
 
 RESULT is how a retry ended:
   succeeded   the app handled the stored request successfully
-  failed      the app responded with an error
+  failed      the app responded with an error, whose status follows
   unanswered  the request was sent, but the app did not respond
   not_sent    the stored request did not reach the app
   scheduled   the event became due in the inbox
@@ -143,11 +143,15 @@ func (p *program) printDecisions(pages iter.Seq2[[]admin.LogEntry, error]) error
 			if e.Totals != nil {
 				key = "(" + count(e.Totals.Selected, "event") + ")"
 			}
+			result := string(e.Result)
+			if e.Status != 0 {
+				result += fmt.Sprint(" ", e.Status)
+			}
 			if e.LeftEvents() {
 				unfinished = append(unfinished, e)
 			}
 			rows = append(rows, []string{
-				e.At.UTC().Format(lastSeenLayout), e.Action, orDash(e.Route), orDash(key), orDash(string(e.Result)), orDash(e.Who), orDash(e.Reason),
+				e.At.UTC().Format(lastSeenLayout), e.Action, orDash(e.Route), orDash(key), orDash(result), orDash(e.Who), orDash(e.Reason),
 			})
 		}
 	}
