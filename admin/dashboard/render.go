@@ -37,6 +37,7 @@ type view struct {
 	// The remaining fields are set by render and the cache.
 	Namespace, Who, CSRF string
 	Tabs, Subtabs        []navLink
+	Running              []navLink // the actions that this replica's dashboard is carrying out
 	MayDecide            bool
 	Now, AsOf            time.Time
 	RefreshMillis        int64
@@ -92,6 +93,7 @@ func (h *handler) render(v *visit, shown *view) {
 			shown.Outage = true // without waiting for the script's next check of the health
 		}
 		shown.Tabs, shown.Subtabs = h.navigation(v.URL.Path)
+		shown.Running = h.results.links(v)
 	}
 	shown.Now = time.Now()
 	if shown.AsOf.IsZero() { // error screens are cheap, so refresh them often

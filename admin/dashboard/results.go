@@ -98,6 +98,19 @@ func (rs *results) runningLocked() []*result {
 	return slices.DeleteFunc(slices.Clone(rs.kept), func(r *result) bool { return !r.running() })
 }
 
+// links returns a link to each running action, with the title of its page.
+func (rs *results) links(v *visit) (links []navLink) {
+	rs.mu.Lock()
+	running := rs.runningLocked()
+	rs.mu.Unlock()
+	for _, r := range running {
+		if shown, err := r.show(v.Context(), v); err == nil {
+			links = append(links, navLink{Label: shown.Title, Path: r.url()})
+		}
+	}
+	return links
+}
+
 // addLocked adds r, and evicts the oldest result whose action has ended if there are too many.
 func (rs *results) addLocked(r *result) {
 	if len(rs.kept) == maxResults {

@@ -61,6 +61,23 @@ func TestRetryShowsItsProgressAndCanBeStopped(t *testing.T) {
 	})
 }
 
+// The Back button leads to the confirmation.
+func TestOverviewAndConfirmationLinkToARunningRetry(t *testing.T) {
+	withRetry(t, 30, "fresh", func(f *fixture, s *admin.Session, form url.Values, _ *atomic.Int64) {
+		result := f.post(s, "/decide", form)
+		time.Sleep(1500 * time.Millisecond)
+		for _, page := range []string{"/", previewURL(form)} {
+			if got := f.linkOn(page, "Retry: 4 of 30 events handled"); got != result {
+				t.Errorf("%.20s links to %s, want %s", page, got, result)
+			}
+		}
+		time.Sleep(time.Minute)
+		if page := f.get("/"); strings.Contains(page, result) {
+			t.Errorf("the overview links to a retry that has ended:\n%s", page)
+		}
+	})
+}
+
 func TestShutdownStopsARetryAfterItsCurrentEvent(t *testing.T) {
 	withRetry(t, 30, "fresh", func(f *fixture, s *admin.Session, form url.Values, _ *atomic.Int64) {
 		result := f.post(s, "/decide", form)
