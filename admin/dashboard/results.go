@@ -196,7 +196,9 @@ func (v *visit) lookElsewhere() *view {
 	id := v.Form.Get("id")
 	hops, _ := strconv.Atoi(v.Form.Get("hops")) // 0 if it is missing
 	if hops < 0 || hops >= maxHops {
-		return &view{Template: "gone", Title: "This result is no longer available", Status: http.StatusGone, Data: link("/result", "id", id)}
+		// The script replaces a page that shows progress only with another live page.
+		live := v.Header.Get(shownHeader) != ""
+		return &view{Template: "gone", Title: "This result is no longer available", Status: http.StatusGone, Live: live, Data: link("/result", "id", id)}
 	}
 	v.w.Header().Set("Connection", "close")
 	v.w.Header().Set("Location", link(v.URL.Path, "id", id, "hops", strconv.Itoa(hops+1)))

@@ -140,6 +140,14 @@ func TestResultThatIsGoneLinksToTheAuditLog(t *testing.T) {
 	}
 }
 
+func TestLostResultReplacesThePageThatShowedItsProgress(t *testing.T) {
+	f := newFixture(t)
+	w := f.send(admin.NewSession(operator, "", time.Hour).Cookie(), fmt.Sprint("/result?id=lost&hops=", maxHops), nil, shownHeader, time.Now().Format(time.RFC3339))
+	if w.Code != http.StatusGone || !strings.Contains(w.Body.String(), "data-refresh") {
+		t.Errorf("got %d, want 410 with a live page:\n%s", w.Code, w.Body)
+	}
+}
+
 func TestRetryWithoutARequestSaysSoBeforeAndAfter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, s := newFixture(t), admin.NewSession(operator, "", time.Hour)
