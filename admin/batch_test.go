@@ -255,3 +255,17 @@ func TestEachEventOfABatchHasOneOutcomeIfAReadFails(t *testing.T) {
 		})
 	}
 }
+
+func TestWarningCountsTheSiblingsThatMayHaveTakenEffect(t *testing.T) {
+	for status, want := range map[int]string{500: "25 events may already have taken effect. Check in the app first.", 429: ""} {
+		withShop(t, inBatches, func(t *testing.T, s *shop) {
+			s.deliver(status, numbered(25)...)
+			retry := s.decision(admin.ActionRetry, "e25", "e1")
+			events, err := s.svc.Events(t.Context(), retry.Events)
+			s.check(err)
+			if got := display.DuplicateWarning(s.plan(retry), events); got != want {
+				t.Errorf("after a %d, the warning is %q, want %q", status, got, want)
+			}
+		})
+	}
+}

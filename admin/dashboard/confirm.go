@@ -54,24 +54,7 @@ func (p *proposal) Command() string {
 }
 
 // DuplicateWarning warns about the events that a retry may make take effect twice, or returns "".
-func (p *proposal) DuplicateWarning() string {
-	done, doubtful := 0, 0
-	for _, e := range p.Accepted() {
-		if e.Status == admin.StatusDone {
-			done++
-		} else if e.RetryMayDuplicate {
-			doubtful++
-		}
-	}
-	var warning string
-	if done > 0 {
-		warning = display.Count(done, "is", "are") + " already done. A retry will take effect a second time. "
-	}
-	if doubtful > 0 && p.RetryWarning() == "" {
-		warning += display.Count(doubtful, "event", "events") + " may already have taken effect. Check in the app first."
-	}
-	return warning + p.RetryWarning()
-}
+func (p *proposal) DuplicateWarning() string { return display.DuplicateWarning(p.Plan, p.Events) }
 
 // Sendable returns the number of events that have a stored request for a retry to send.
 func (p *proposal) Sendable() (n int) {

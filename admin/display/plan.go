@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"oncegate/admin"
@@ -134,6 +135,33 @@ func batchNotes(p *admin.Plan) (notes []Note) {
 
 func unfinished(s admin.Sibling) bool {
 	return s.Status != admin.StatusDone && s.Status != admin.StatusDiscarded
+}
+
+// DuplicateWarning counts the events that a plan may make take effect twice, including siblings, or
+// returns "". selected has the event of each step. [RetryWarning] covers those that stopped halfway.
+func DuplicateWarning(p *admin.Plan, selected []admin.Event) (warning string) {
+	done, doubtful := 0, 0
+	for i := range selected {
+		switch e := &selected[i]; {
+		case p.Steps[i].RetryMethod == "":
+		case e.Status == admin.StatusDone:
+			done++
+		case e.RetryMayDuplicate && !e.Partial():
+			doubtful++
+		}
+	}
+	for _, s := range p.Confirmed(admin.Needs()...).Siblings(admin.FateRuns, admin.FateHeld) {
+		if s.MayHaveEffect || s.Status == admin.StatusAbsent {
+			doubtful++
+		}
+	}
+	if done > 0 {
+		warning = Count(done, "event is", "events are") + " already done. A retry will take effect a second time. "
+	}
+	if doubtful > 0 {
+		warning += Count(doubtful, "event", "events") + " may already have taken effect. Check in the app first."
+	}
+	return strings.TrimSpace(warning)
 }
 
 // A Confirmation is the text for something that an operator must confirm.

@@ -32,7 +32,7 @@ func TestDecisionAboutOneEventOfABatch(t *testing.T) {
 	tb.check()
 
 	tb.follow("It did not: retry")
-	tb.shows("Retry 3 events", "also runs 2 other events", "evt_second held", "evt_third held", "sends whole batches", "evt_paid done")
+	tb.shows("Retry 3 events", "3 events may already have taken effect", "also runs 2 other events", "evt_second held", "evt_third held", "sends whole batches", "evt_paid done")
 	tb.check()
 	tb.picture("preview-batch")
 	if tb.count("input:checked") > 0 {

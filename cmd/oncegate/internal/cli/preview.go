@@ -37,6 +37,15 @@ func (r *decisionRun) printNotes(notes []display.Note) {
 	}
 }
 
+// printPlan describes a plan, and warns of what it may repeat.
+func (r *decisionRun) printPlan(plan *admin.Plan, events []admin.Event) {
+	r.printNotes(display.PlanNotes(plan))
+	if warning := display.DuplicateWarning(plan, events); warning != "" {
+		fmt.Fprintln(r.stderr, "warning:", warning)
+	}
+	r.warnOfRepeats(events)
+}
+
 func flagOf(need admin.Need) string { return "--" + strings.ReplaceAll(string(need), "_", "-") }
 
 // preview lists the events that --yes would change, and says how.
@@ -48,8 +57,7 @@ func (r *decisionRun) preview(ctx context.Context, page *admin.Page) error {
 	if err := r.printEventTable(page.Events, lastSeenColumn); err != nil {
 		return err
 	}
-	r.printNotes(display.PlanNotes(plan))
-	r.warnOfRepeats(page.Events)
+	r.printPlan(plan, page.Events)
 	var notes []string
 	for _, c := range display.Confirmations(plan) {
 		notes = append(notes, fmt.Sprintf("%s Without %s, these are skipped.", c.Reason, flagOf(c.Need)))
@@ -61,9 +69,6 @@ func (r *decisionRun) preview(ctx context.Context, page *admin.Page) error {
 	notes = append(notes, kinds...)
 	if len(kinds) > 1 {
 		notes = append(notes, "these events differ; "+mixedAdvice)
-	}
-	if slices.ContainsFunc(page.Events, r.mayDuplicate) {
-		notes = append(notes, "warning: some of these events may already have taken effect, and a retry could repeat it")
 	}
 	selected := count(plan.Total(), "event")
 	if all := plan.Total(admin.Needs()...); all > plan.Total() {
@@ -96,8 +101,7 @@ func (r *decisionRun) decideOne(ctx context.Context, events []admin.Event) error
 		r.printNotes(slices.DeleteFunc(display.PlanNotes(plan), func(n display.Note) bool { return n.Events == nil }))
 		return r.reject(e, advice(lacking))
 	}
-	r.printNotes(display.PlanNotes(plan))
-	r.warnOfRepeats(events)
+	r.printPlan(plan, events)
 	if !r.flags.yes {
 		if err := r.confirm(e, plan); err != nil {
 			return err
