@@ -166,3 +166,19 @@ func TestStepOfABatchIsRecognizedWithoutTheAgent(t *testing.T) {
 		t.Error("the ID is the same, although the retry now also sends a held event")
 	}
 }
+
+func TestConfirmationComesBeforeTheEventsThatChanged(t *testing.T) {
+	f := newFixture(t)
+	form := url.Values{"event": {f.put("evt_same", heldRecord())}, "action": {"retry"}}
+	for i := range 40 {
+		form.Add("event", f.put(fmt.Sprint("evt_changed", i), heldRecord()))
+		f.put(fmt.Sprint("evt_changed", i), heldRecord())
+	}
+	before, after, _ := strings.Cut(f.get(previewURL(form)), "Confirm: retry 1 event")
+	if strings.Contains(before, "evt_changed") {
+		t.Errorf("a skipped event comes before the button:\n%s", before)
+	}
+	if examples, _, _ := strings.Cut(after, "<summary>37 more events"); strings.Count(examples, "evt_changed") != 3 || !strings.Contains(examples, "40 events changed") {
+		t.Errorf("want a count and three examples after the button:\n%s", after)
+	}
+}

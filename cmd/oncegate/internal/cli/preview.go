@@ -28,11 +28,17 @@ func (r *decisionRun) plan(ctx context.Context, events []admin.Event) (plan *adm
 	return plan, err
 }
 
+// maxExamples limits a list of events in a plan, so that the plan and its question fit on a screen.
+const maxExamples = 5
+
 func (r *decisionRun) printNotes(notes []display.Note) {
 	for _, note := range notes {
 		fmt.Fprintln(r.stderr, printable(note.Text))
-		for _, s := range note.Events {
+		for _, s := range note.Events[:min(len(note.Events), maxExamples)] {
 			fmt.Fprintf(r.stderr, "  %s: %s\n", orDash(printable(s.Key)), display.SiblingStatus(s))
+		}
+		if more := len(note.Events) - maxExamples; more > 0 {
+			fmt.Fprintf(r.stderr, "  and %d more; `oncegate events show KEY` lists an event's batch\n", more)
 		}
 	}
 }
