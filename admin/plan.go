@@ -22,17 +22,18 @@ type Step struct {
 	Refusal string `json:"refusal,omitempty"` // why the event would be left unchanged, whatever is confirmed
 	// The confirmations that the decision lacks: force, re_sign or with_batch. Without them, the event
 	// is left unchanged. The other fields describe what happens with them.
-	Needs       []Need        `json:"needs,omitempty"`
-	MayRunFor   float64       `json:"may_run_for,omitempty"`    // the seconds for which force is needed
-	RetryMethod RetryMethod   `json:"retry_method,omitempty"`   // how the event would be retried
-	Later       LaterDelivery `json:"later_delivery,omitempty"` // what would happen to a further delivery; omitted if that depends on the app's response
-	Widens      bool          `json:"widens,omitempty"`         // the retry also applies to the siblings that run; false if it only ends a delay, or has next_delivery
-	Unverified  bool          `json:"unverified,omitempty"`     // the retry only ends a delay, but without re_sign the inbox will refuse to send the request
-	Unchecked   Unchecked     `json:"unchecked,omitempty"`      // what could not be checked: request, signature, size or batch
-	With        lock.Digest   `json:"with,omitzero"`            // the selected event whose stored request contains this one, and whose step lists the batch
-	Batch       []Sibling     `json:"batch,omitempty"`          // the other events in the stored request, except those whose step refers to this one
-	MayJoin     bool          `json:"may_join,omitempty"`       // the route has batches, so the event may run with one that waits in the inbox, or wait for a held sibling
-	WholeBatch  bool          `json:"whole_batch,omitempty"`    // the app also receives those events of the batch that are done
+	Needs        []Need        `json:"needs,omitempty"`
+	MayRunFor    float64       `json:"may_run_for,omitempty"`    // the seconds for which force is needed
+	RetryMethod  RetryMethod   `json:"retry_method,omitempty"`   // how the event would be retried
+	Later        LaterDelivery `json:"later_delivery,omitempty"` // what would happen to a further delivery; omitted if that depends on the app's response
+	Widens       bool          `json:"widens,omitempty"`         // the retry also applies to the siblings that run; false if it only ends a delay, or has next_delivery
+	Unverified   bool          `json:"unverified,omitempty"`     // the retry only ends a delay, but without re_sign the inbox will refuse to send the request
+	Unchecked    Unchecked     `json:"unchecked,omitempty"`      // what could not be checked: request, signature, size or batch
+	With         lock.Digest   `json:"with,omitzero"`            // the selected event whose stored request contains this one, and whose step lists the batch
+	Batch        []Sibling     `json:"batch,omitempty"`          // the other events in the stored request, except those whose step refers to this one
+	MayJoin      bool          `json:"may_join,omitempty"`       // the route has batches, so the event may run with one that waits in the inbox, or wait for a held sibling
+	LosesRequest bool          `json:"loses_request,omitempty"`  // erase or forget deletes the only stored request of this unfinished event
+	WholeBatch   bool          `json:"whole_batch,omitempty"`    // the app also receives those events of the batch that are done
 }
 
 // Applies reports whether the decision would be applied to the event.
@@ -144,6 +145,9 @@ func (p *planner) step(g *group, m *target) Step {
 	s.Widens = g.widens
 	s.Unverified = g.unverified && !g.widens
 	s.MayJoin = (g.method == RetryNextDelivery || p.req.Action == ActionForget) && p.svc.hasBatches(s.Scope)
+	if p.req.Action.erases() && m.claim.Request != nil && m.claim.State != lock.StateDone {
+		s.LosesRequest = !slices.ContainsFunc(g.siblings, func(other Sibling) bool { return other.HasCopy })
+	}
 	if g.method != RetrySend {
 		s.Later = p.svc.laterDelivery(&m.Record)
 	}

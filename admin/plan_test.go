@@ -267,3 +267,17 @@ func TestRetryOnAnObservedRouteStillWarnsOfADuplicate(t *testing.T) {
 		}
 	})
 }
+
+func TestErasingTheRequestOfAnUnfinishedEventWarns(t *testing.T) {
+	withShop(t, inBatches+", store_requests: full", func(t *testing.T, s *shop) {
+		s.deliver(500, "held")
+		s.wantNote(s.plan(s.decision(admin.ActionErase, "held")), "oncegate can no longer send it")
+		s.deliver(200, "done")
+		s.deliver(500, "copied", "sibling")
+		for _, step := range s.plan(s.decision(admin.ActionErase, "done", "copied")).Steps {
+			if step.LosesRequest {
+				t.Errorf("the plan warns about the event %q", step.Key)
+			}
+		}
+	})
+}

@@ -91,6 +91,8 @@ func laterOf(action admin.Action, s *admin.Step) (text string, warns bool) {
 
 func caveatOf(_ admin.Action, s *admin.Step) (text string, warns bool) {
 	switch {
+	case s.LosesRequest:
+		return "The event is unfinished, and oncegate can no longer send it afterwards. Only a delivery from the provider can then run it.", true
 	case s.Unverified:
 		return "None of the route's secrets verifies the stored request any more. Unless it is signed again (--re-sign), the inbox makes the event a dead letter.", true
 	case s.Unchecked == admin.UncheckedRequest:

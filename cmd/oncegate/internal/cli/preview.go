@@ -136,8 +136,8 @@ func advice(lacking []display.Confirmation) string {
 	return strings.Join(reasons, " ") + " Nothing was changed; to retry it anyway, pass " + strings.Join(flags, " ")
 }
 
-// confirm asks the user if the plan could repeat an event's work, or deletes the request of other
-// events. It returns an error unless the decision may go ahead. The prompt has no time limit.
+// confirm asks the user if the plan could repeat an event's work, or deletes the request of an
+// unfinished event. It returns an error unless the decision may go ahead. The prompt has no time limit.
 func (r *decisionRun) confirm(e *admin.Event, plan *admin.Plan) error {
 	var risks, flags []string
 	if r.mayDuplicate(*e) {
@@ -159,6 +159,9 @@ func (r *decisionRun) confirm(e *admin.Event, plan *admin.Plan) error {
 	}
 	if stranded := plan.Siblings(admin.FateStranded); len(stranded) > 0 && r.interactive {
 		risks = append(risks, "stores the only request of "+count(len(stranded), "other event"))
+	}
+	if plan.Steps[0].LosesRequest && r.interactive {
+		risks = append(risks, "is unfinished")
 	}
 	if len(risks) == 0 {
 		return nil
