@@ -84,7 +84,7 @@ func (p *proposal) Confirmations() (boxes []confirmation) {
 	}
 	// A retry that only ends a delay needs no new signature, but can take one.
 	if p.Plan.Count(admin.NeedResign) == 0 && slices.ContainsFunc(p.Plan.Steps, func(s admin.Step) bool { return s.Unverified }) {
-		boxes = append(boxes, confirmation{Confirmation: display.Confirmation{Need: admin.NeedResign, Label: display.ResignLabel}})
+		boxes = append(boxes, confirmation{Confirmation: display.Confirmation{Need: admin.NeedResign, Label: display.NeedLabels[admin.NeedResign]}})
 	}
 	return boxes
 }
@@ -139,6 +139,17 @@ func (p *proposal) shownPlan() *admin.Plan {
 		}
 	}
 	return plan
+}
+
+// leftUnchecked returns, for each event that the form excludes, the name of a box that it needs.
+func (p *proposal) leftUnchecked() map[lock.Cursor]string {
+	names := map[lock.Cursor]string{}
+	for _, s := range p.shownPlan().Steps {
+		if i := slices.IndexFunc(s.Needs, func(need admin.Need) bool { return !p.Form.Has(string(need)) }); i >= 0 {
+			names[s.Cursor()], _, _ = strings.Cut(display.NeedLabels[s.Needs[i]], ":")
+		}
+	}
+	return names
 }
 
 // confirmed returns the decision with the form's confirmations, or a message about missing input.

@@ -119,8 +119,12 @@ func (p *proposal) decided(action admin.Action, outcomes []admin.Outcome) *view 
 	for i := range p.Events {
 		keys[p.Events[i].Ref().Cursor()] = p.Events[i].Key
 	}
+	unchecked := p.leftUnchecked()
 	for _, o := range outcomes {
 		summary.Add(&o)
+		if name := unchecked[o.Ref().Cursor()]; name != "" && !o.Applied() {
+			o.Error = fmt.Sprintf("skipped because you did not check %q", name)
+		}
 		o.Key = cmp.Or(keys[o.Ref().Cursor()], o.Key)
 		if action == admin.ActionForget && o.Applied() {
 			o.Key = ""

@@ -185,3 +185,13 @@ func TestPageOfEventsFitsInAURL(t *testing.T) {
 		t.Errorf("the URL has %d bytes", n)
 	}
 }
+
+func TestResultNamesTheBoxThatWasLeftUnchecked(t *testing.T) {
+	for _, request := range [][]byte{nil, lock.Seal([]byte("POST"))} {
+		withRetry(t, 1, "fresh", func(f *fixture, s *admin.Session, form url.Values, _ *atomic.Int64) {
+			form.Add("event", f.put("evt_early", lock.Record{State: lock.StateUnknown, MayRunFor: time.Hour, Request: request}))
+			form.Set("mixed", "on")
+			f.shows(f.post(s, "/decide", form), "1 of 2 succeeded, 1 skipped", "you did not check &#34;Force the retry")
+		})
+	}
+}

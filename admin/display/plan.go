@@ -172,14 +172,18 @@ type Confirmation struct {
 	Reason, Label string
 }
 
-// ResignLabel is the Label for admin.NeedResign.
-const ResignLabel = "Sign the request again: I have checked with the provider that it is genuine."
+// NeedLabels has the Label of each confirmation. It begins with a short name and a colon.
+var NeedLabels = map[admin.Need]string{
+	admin.NeedForce:  "Force the retry: I know that the app has stopped. If it has not, the event may take effect twice.",
+	admin.NeedResign: "Sign the request again: I have checked with the provider that it is genuine.",
+	admin.NeedBatch:  "Run the whole batch: I have checked its other events in the app too.",
+}
 
 // Confirmations returns the confirmations that a plan lacks.
 func Confirmations(p *admin.Plan) (all []Confirmation) {
-	add := func(need admin.Need, reason, label string) {
+	add := func(need admin.Need, reason string) {
 		if n := p.Count(need); n > 0 {
-			all = append(all, Confirmation{need, fmt.Sprintf(reason, Count(n, "event", "events")), label})
+			all = append(all, Confirmation{need, fmt.Sprintf(reason, Count(n, "event", "events")), NeedLabels[need]})
 		}
 	}
 	var wait float64
@@ -187,11 +191,9 @@ func Confirmations(p *admin.Plan) (all []Confirmation) {
 		wait = max(wait, p.Steps[i].MayRunFor)
 	}
 	left := time.Duration(math.Ceil(wait)) * time.Second
-	add(admin.NeedForce, "The app may still be running the last attempt of %s, for another "+left.String()+".",
-		"Force the retry: I know that the app has stopped. If it has not, the event may take effect twice.")
-	add(admin.NeedResign, "None of the route's secrets verifies the stored request of %s any more.", ResignLabel)
-	add(admin.NeedBatch, "Retrying %s also runs held or dead events of the same batch.",
-		"Run the whole batch: I have checked its other events in the app too.")
+	add(admin.NeedForce, "The app may still be running the last attempt of %s, for another "+left.String()+".")
+	add(admin.NeedResign, "None of the route's secrets verifies the stored request of %s any more.")
+	add(admin.NeedBatch, "Retrying %s also runs held or dead events of the same batch.")
 	return all
 }
 
