@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -67,8 +68,8 @@ type progress struct {
 	Sends          bool            // the decision sends stored requests
 }
 
-func (p progress) view(action admin.Action) *view {
-	title := fmt.Sprintf("%s: %s of %s handled", display.Capital(string(action)), display.Grouped(int64(p.Handled)), display.Count(p.Total, "event", "events"))
+func (p progress) view(name string) *view {
+	title := fmt.Sprintf("%s: %s of %s handled", name, display.Grouped(int64(p.Handled)), display.Count(p.Total, "event", "events"))
 	return &view{Template: "progress", Title: title, Live: true, Data: p}
 }
 
@@ -76,7 +77,8 @@ func (p progress) view(action admin.Action) *view {
 func (h *handler) start(id string, p *proposal, d admin.Decision) *result {
 	var current atomic.Pointer[view]
 	state := progress{ID: id, Total: len(d.Events), Sends: p.Retries() && !d.NextDelivery && p.Sendable() > 0}
-	current.Store(state.view(d.Action))
+	name := strings.Replace(display.Capital(string(d.Action)), "-", " as ", 1)
+	current.Store(state.view(name))
 	show := func(context.Context, *visit) (*view, error) { return new(*current.Load()), nil }
 	return h.results.start(id, show, func(ctx context.Context) {
 		outcomes, err := h.apply(ctx, d, func(o *admin.Outcome) {
@@ -84,7 +86,7 @@ func (h *handler) start(id string, p *proposal, d admin.Decision) *result {
 			if !o.IsSibling() {
 				state.Handled++
 			}
-			current.Store(state.view(d.Action))
+			current.Store(state.view(name))
 		})
 		h.cache.clear()
 		if err != nil {
@@ -135,7 +137,7 @@ func (p *proposal) decided(action admin.Action, outcomes []admin.Outcome) *view 
 			unfinished = append(unfinished, o)
 		}
 	}
-	title, tone := display.Capital(string(action))+": "+summary.String(), "good"
+	title, tone := summary.Title(action), "good"
 	if summary.NotSent > 0 {
 		tone = "warn"
 	}

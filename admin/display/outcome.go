@@ -109,6 +109,22 @@ func (s Summary) String() string {
 	return strings.Join(parts, ", ")
 }
 
+// Title returns a heading for the result of an action, such as "Marked 2 of 3 events as done".
+func (s Summary) Title(action admin.Action) string {
+	format, ok := map[admin.Action]string{
+		admin.ActionMarkDone: "Marked %s as done", admin.ActionDiscard: "Discarded %s",
+		admin.ActionErase: "Erased the stored bodies of %s", admin.ActionForget: "Forgot %s",
+	}[action]
+	events := Count(s.Total(), "event", "events")
+	switch {
+	case !ok:
+		return "Retry: " + s.String()
+	case s.Succeeded < s.Total():
+		events = Grouped(int64(s.Succeeded)) + " of " + events
+	}
+	return fmt.Sprintf(format, events)
+}
+
 // AuditWarning says that the action is missing from the audit log, or returns "".
 func (s Summary) AuditWarning() string {
 	if s.Unlogged == "" {

@@ -123,5 +123,5 @@ func (s *parcelShop) finish(tb *tab, number int) {
 	}
 	tb.follow("Every step is complete")
 	tb.confirm("finished by hand")
-	tb.shows("1 of 1 succeeded")
+	tb.shows("Marked 1 event as done")
 }

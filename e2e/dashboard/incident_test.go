@@ -154,11 +154,13 @@ func (in *incident) lookUpAndDecide(tb *tab, cause string, number int) {
 	}
 	if in.charges(number) > 0 {
 		tb.follow("It took effect")
+		tb.confirm("looked the order up")
+		tb.shows("Marked 1 event as done")
 	} else {
 		tb.follow("It did not: retry")
+		tb.confirm("looked the order up")
+		tb.shows("Retry: 1 of 1 succeeded")
 	}
-	tb.confirm("looked the order up")
-	tb.shows("1 of 1 succeeded")
 	tb.follow("Back to the overview")
 }
 
