@@ -269,3 +269,30 @@ func TestWarningCountsTheSiblingsThatMayHaveTakenEffect(t *testing.T) {
 		})
 	}
 }
+
+func TestEventOfALargeBatchNamesTheFilterThatSendsIt(t *testing.T) {
+	for appStatus, status := range map[int]string{500: "held", 429: "failed", 200: "done"} {
+		withShop(t, inBatches+", store_requests: full", func(t *testing.T, s *shop) {
+			s.deliverPadded(appStatus, large, numbered(60)...)
+			filter := "--scope acme --status " + status
+			retry := s.decision(admin.ActionRetry, "e1", "e2")
+			s.wantNote(s.plan(retry), filter)
+			if got := display.Outcome(&s.decide(retry, "nothing was sent for 2 events", 0)[0]); !strings.Contains(got, filter) {
+				t.Errorf("the result %q lacks %q", got, filter)
+			}
+
+			page, err := s.svc.Find(t.Context(), admin.Query{Scope: "acme", Status: status, Limit: 100})
+			s.check(err)
+			retry.Events = nil
+			for _, e := range page.Events {
+				retry.Events = append(retry.Events, e.Ref())
+			}
+			plan := s.plan(retry)
+			if slices.ContainsFunc(plan.Steps, func(s admin.Step) bool { return s.BatchStatus != "" }) {
+				t.Errorf("the plan for all %s events names the filter again", status)
+			}
+			plan.Confirm(&retry, admin.NeedBatch)
+			s.decide(retry, "60 of 60 succeeded", 1)
+		})
+	}
+}

@@ -32,6 +32,7 @@ type Step struct {
 	With         lock.Digest   `json:"with,omitzero"`            // the selected event whose stored request contains this one, and whose step lists the batch
 	Batch        []Sibling     `json:"batch,omitempty"`          // the other events in the stored request, except those whose step refers to this one
 	MayJoin      bool          `json:"may_join,omitempty"`       // the route has batches, so the event may run with one that waits in the inbox, or wait for a held sibling
+	BatchStatus  EventStatus   `json:"batch_status,omitempty"`   // if a sibling may store the event's request, a retry of the scope's events with this status sends it
 	LosesRequest bool          `json:"loses_request,omitempty"`  // erase or forget deletes the only stored request of this unfinished event
 	WholeBatch   bool          `json:"whole_batch,omitempty"`    // the app also receives those events of the batch that are done
 }
@@ -110,8 +111,7 @@ func (svc *Service) Plan(ctx context.Context, req Decision) (*Plan, error) {
 // preview is like [planner.plan], but reads the stored request only if that can change the plan, and
 // only within maxPlanBytes. r is the event's claim without its bodies.
 func (p *planner) preview(ctx context.Context, ref Ref, r *lock.Record) (*group, error) {
-	retries, batches := p.req.Action == ActionRetry, p.svc.hasBatches(ref.Scope)
-	matters := r.Request != nil && (retries || batches)
+	matters := r.Request != nil && (p.req.Action == ActionRetry || p.svc.hasBatches(ref.Scope))
 	if matters && p.bytesRead < maxPlanBytes {
 		return p.plan(ctx, ref)
 	}
@@ -119,7 +119,7 @@ func (p *planner) preview(ctx context.Context, ref Ref, r *lock.Record) (*group,
 	switch {
 	case matters:
 		g.unchecked = UncheckedSize
-	case retries && !p.req.NextDelivery && p.svc.mayShareRequest(r):
+	case p.batchStatus[ref.Cursor()] != "":
 		g.unchecked = UncheckedBatch
 	}
 	lead := g.members[0]
@@ -147,6 +147,9 @@ func (p *planner) step(g *group, m *target) Step {
 	s.MayJoin = (g.method == RetryNextDelivery || p.req.Action == ActionForget) && p.svc.hasBatches(s.Scope)
 	if p.req.Action.erases() && m.claim.Request != nil && m.claim.State != lock.StateDone {
 		s.LosesRequest = !slices.ContainsFunc(g.siblings, func(other Sibling) bool { return other.HasCopy })
+	}
+	if g.unchecked == UncheckedBatch {
+		s.BatchStatus = p.batchStatus[s.Cursor()]
 	}
 	if g.method != RetrySend {
 		s.Later = p.svc.laterDelivery(&m.Record)

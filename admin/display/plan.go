@@ -15,6 +15,7 @@ type Note struct {
 	Text   string
 	Warns  bool
 	Events []admin.Sibling // the events that Text is about, if they are not selected
+	Batch  *admin.Step     // if Text is a [BatchAdvice], the first step that it is about
 }
 
 // PlanNotes describes what a decision does once it has its confirmations.
@@ -66,8 +67,7 @@ func effectOf(action admin.Action, s *admin.Step) (text string, warns bool) {
 	case s.RetryMethod == admin.RetryNextDelivery && s.Later == admin.LaterNotExpected:
 		return "Sends nothing, and only lets the event run if it is delivered again. For a broker's dead letter, move the message back to its queue afterwards.", true
 	case s.Unchecked == admin.UncheckedBatch:
-		return "The event has no copy of its request. It is sent only if the last event of its batch stores the request, and is retried too. " +
-			"Otherwise resend the event from the provider afterwards.", true
+		return "The event has no copy of its request, so retrying it alone sends nothing. Unless it is part of a large batch, resend it from the provider afterwards.", true
 	case s.RetryMethod == admin.RetryNextDelivery:
 		return "Sends nothing itself, and lets the event run again. If no delivery is coming, resend the event from the provider afterwards.", true
 	}
@@ -119,6 +119,13 @@ func batchNotes(p *admin.Plan) (notes []Note) {
 			notes = append(notes, Note{Text: fmt.Sprintf(format, Count(len(events), "other event", "other events")), Warns: warns, Events: events})
 		}
 	}
+	for i := range p.Steps {
+		s := &p.Steps[i]
+		sameFilter := func(n Note) bool { return n.Batch.Scope == s.Scope && n.Batch.BatchStatus == s.BatchStatus }
+		if s.BatchStatus != "" && !slices.ContainsFunc(notes, sameFilter) {
+			notes = append(notes, Note{Text: Sentence(Capital(BatchAdvice(s.Scope, s.BatchStatus))), Batch: s})
+		}
+	}
 	add(p.Siblings(admin.FateRuns), false, "The request is a batch. It also runs %s that would run anyway.")
 	add(p.Siblings(admin.FateHeld), true, "The request is a batch. It also runs %s that would not run without you.")
 	add(p.Siblings(admin.FateRepeated), true, "The route sends whole batches, so the app also receives %s with the status done or discarded.")
@@ -133,6 +140,15 @@ func batchNotes(p *admin.Plan) (notes []Note) {
 		}
 	}
 	return notes
+}
+
+// BatchAdvice says how to send a large batch, given an event of it that does not store the request.
+func BatchAdvice(scope string, status admin.EventStatus) string {
+	text := fmt.Sprintf("to send a large batch once, retry its events together with `oncegate events retry --scope %s --status %s --reason resend`", admin.ShellWord(scope), status)
+	if status == admin.StatusDone {
+		text += ", and select only that batch with --since and --until, because every selected event runs again"
+	}
+	return text
 }
 
 func unfinished(s admin.Sibling) bool {

@@ -159,7 +159,7 @@ func (p *program) printHistory(history *admin.History) error {
 	if e.RequestStored {
 		fmt.Fprintln(table, "  request\tstored")
 	} else if history.MayShareRequest {
-		fmt.Fprintln(table, "  request\tno copy of its own; in a large batch, the last event may store it")
+		fmt.Fprintln(table, "  request\tno copy of its own;", printable(display.BatchAdvice(e.Scope, e.Status)))
 	}
 	for _, s := range history.Batch {
 		fmt.Fprintf(table, "  same batch\t%s: %s\n", orDash(printable(s.Key)), display.SiblingStatus(s))
