@@ -115,8 +115,9 @@ func TestIncident(t *testing.T) {
 	in.compareCounts(tb)
 	tb.follow("Audit log")
 	tb.shows("ops for alice: database was down The stored request was sent, and succeeded.")
-	if tb.count("main li") != 33 {
-		t.Errorf("the audit log shows %d decisions, want 33", tb.count("main li"))
+	tb.shows("30 events on stripe", "30 of 30 succeeded.")
+	if tb.count("main li") != 34 {
+		t.Errorf("the audit log shows %d decisions, want 34", tb.count("main li"))
 	}
 	tb.picture("audit")
 	tb.check()
