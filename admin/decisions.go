@@ -10,7 +10,6 @@ import (
 	"io"
 	"iter"
 	"slices"
-	"strconv"
 	"time"
 
 	"oncegate/lock"
@@ -153,10 +152,7 @@ func continueAfter(q *deliverylog.Query, cursor string) bool {
 // first error, and writes nothing if the first page fails.
 func ExportDecisions(w io.Writer, pages iter.Seq2[[]LogEntry, error]) error {
 	out := csv.NewWriter(w)
-	rows := [][]string{{
-		"at", "action", "route", "key", "who", "reason", "digest", "result",
-		"status", "selected", "succeeded", "scheduled", "not_sent", "failed", "skipped",
-	}}
+	rows := [][]string{{"at", "action", "route", "key", "who", "reason", "digest", "result"}}
 	for page, err := range pages {
 		if err != nil {
 			return err
@@ -166,20 +162,10 @@ func ExportDecisions(w io.Writer, pages iter.Seq2[[]LogEntry, error]) error {
 			if e.Digest != (lock.Digest{}) {
 				digest = e.Digest.String()
 			}
-			status := ""
-			if e.Status != 0 {
-				status = strconv.Itoa(e.Status)
-			}
-			totals := make([]string, 6)
-			if t := e.Totals; t != nil {
-				for i, n := range []int{t.Selected, t.Succeeded, t.Scheduled, t.NotSent, t.Failed, t.Skipped} {
-					totals[i] = strconv.Itoa(n)
-				}
-			}
-			rows = append(rows, append([]string{
+			rows = append(rows, []string{
 				e.At.UTC().Format(time.RFC3339), e.Action, inertCell(e.Route), inertCell(e.Key), inertCell(e.Who), inertCell(e.Reason), digest,
-				string(e.Result), status,
-			}, totals...))
+				string(e.Result),
+			})
 		}
 		if err := out.WriteAll(rows); err != nil {
 			return err

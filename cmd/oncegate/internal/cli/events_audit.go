@@ -39,14 +39,10 @@ RESULT is how a retry ended:
   allowed     nothing was sent, but the next delivery may run
   started     the retry is still running, or its end was not recorded
 
-A retry of several events also has one entry with the action bulk-retry. If it has left
-events unfinished, its totals follow the table. Its RESULT is started, or one of these:
-  finished      every event had its turn
-  interrupted   the operator stopped it, or the command lost its connection
-  shutdown      oncegate was stopping
-  app_failed    ten retries in a row failed, the last one at the app
-  store_failed  ten retries in a row failed, the last one at the store
-  blocked       ten retries in a row failed, the last one for another reason
+A retry of several events also has one entry with the action bulk-retry. Its totals are
+in --json, and follow the table if events were left. Its RESULT is started, finished,
+or why it stopped: interrupted, shutdown or, after ten failures in a row, app_failed,
+store_failed or blocked.
 
 With Redis, each replica has its own audit log, so repeat the command with --admin
 for every replica.`,

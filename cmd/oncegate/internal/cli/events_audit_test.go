@@ -21,12 +21,9 @@ func TestAuditShowsWhatARetryHasLeft(t *testing.T) {
 	if err := (&program{stdout: &out, stderr: &out}).printDecisions(pages); err != nil {
 		t.Fatal(err)
 	}
-	if err := admin.ExportDecisions(&out, pages); err != nil {
-		t.Fatal(err)
-	}
 	for _, want := range []string{
 		`\(300 events\) +app_failed`, `evt_1 +failed 500`, `237 of 300 succeeded, 10 failed, 53 skipped\. It stopped because`,
-		`still running, or its end was not recorded`, `events list --status unfinished`, `,app_failed,,300,237,0,0,10,53\n`, `,failed,500,,,,,,\n`,
+		`still running, or its end was not recorded`, `events list --status unfinished`,
 	} {
 		if !regexp.MustCompile(want).MatchString(out.String()) {
 			t.Errorf("the output does not match %q:\n%s", want, &out)
