@@ -29,8 +29,10 @@ type planner struct {
 }
 
 func (svc *Service) newPlanner(req *Decision) *planner {
-	p := &planner{svc: svc, req: req, waiting: map[lock.Key]lock.Version{}, running: map[lock.Key]lock.Version{}, approved: map[lock.Cursor]Approval{}}
-	p.batchStatus = map[lock.Cursor]EventStatus{}
+	p := &planner{
+		svc: svc, req: req, waiting: map[lock.Key]lock.Version{}, running: map[lock.Key]lock.Version{},
+		approved: map[lock.Cursor]Approval{}, batchStatus: map[lock.Cursor]EventStatus{},
+	}
 	for _, ref := range req.Events {
 		p.waiting[svc.keyOf(ref)] = ref.Version
 	}

@@ -101,9 +101,8 @@ func (rs *results) runningLocked() []*result {
 // links returns a link to each running action, with the title of its page.
 func (rs *results) links(v *visit) (links []navLink) {
 	rs.mu.Lock()
-	running := rs.runningLocked()
-	rs.mu.Unlock()
-	for _, r := range running {
+	defer rs.mu.Unlock()
+	for _, r := range rs.runningLocked() {
 		if shown, err := r.show(v.Context(), v); err == nil {
 			links = append(links, navLink{Label: shown.Title, Path: r.url()})
 		}
