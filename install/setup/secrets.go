@@ -110,6 +110,7 @@ func variableIn(file string) string { return strings.TrimSuffix(filepath.Base(fi
 // and the app's .env. The service sees none of these, so reference saves the ones that a route uses.
 func (p *Plan) findVariables() error {
 	p.origin = map[string]string{}
+	p.rivals = map[string]string{}
 	fromFile := maps.Clone(p.env)
 	add := func(origin, name, value string) {
 		if name == "APP_URL" || name == "WP_HOME" {
@@ -125,6 +126,12 @@ func (p *Plan) findVariables() error {
 			add(origin, name, value)
 		}
 	}
+	addFromServer := func(origin, name, value string) {
+		addUnlessReference(origin, name, value)
+		if p.origin[name] == origin && p.appEnv[name] != "" && p.appEnv[name] != p.env[name] {
+			p.rivals[name] = origin
+		}
+	}
 	for _, file := range p.secretFiles() {
 		// A secret that the app has removed may have leaked, so its copy must not bring it back.
 		if !p.Files[file].FromApp || p.appEnv == nil {
@@ -132,10 +139,10 @@ func (p *Plan) findVariables() error {
 		}
 	}
 	for _, d := range p.site.main.Block.All().Named("fastcgi_param") {
-		addUnlessReference(d.File, d.Arg(0), d.Arg(1))
+		addFromServer(d.File, d.Arg(0), d.Arg(1))
 	}
 	for name, value := range p.pool.Env {
-		addUnlessReference(p.pool.File, name, value)
+		addFromServer(p.pool.File, name, value)
 	}
 	for _, variable := range p.host.Environ {
 		name, value, _ := strings.Cut(variable, "=")
@@ -147,6 +154,9 @@ func (p *Plan) findVariables() error {
 	// Update the saved copies here too, because an edited configuration is not generated again.
 	for _, file := range p.secretFiles() {
 		if name := variableIn(file); p.env[name] != "" {
+			if p.rivals[name] != "" {
+				p.noteCopy(name, p.origin[name])
+			}
 			if err := p.saveVariable(name); err != nil {
 				return err
 			}
@@ -202,41 +212,15 @@ func (p *Plan) reference(variable string) (string, error) {
 	return "file:" + file, p.saveVariable(variable)
 }
 
+// noteCopy reports where a variable is copied from. Laravel usually prefers a rival to .env, but init
+// cannot: a cached configuration ignores the rival, and nginx may not pass it to PHP.
 func (p *Plan) noteCopy(variable, origin string) {
-	if p.rivalOf(variable) == "" { // otherwise noteRivalSecrets warns
-		p.note(doctor.OK, "secrets", origin, variable+" is copied to "+p.host.secretFile(variable), "")
+	if rival := p.rivals[variable]; rival != "" {
+		p.note(doctor.Warning, "secrets", origin, variable+" is copied from this file, but the app may use the different value in "+rival,
+			"delete the outdated one of the two lines, and run init again")
+		return
 	}
-}
-
-// rivalOf returns the place at which PHP-FPM or nginx sets another value for a variable that init takes
-// from the app's .env, or "".
-func (p *Plan) rivalOf(variable string) string {
-	if p.origin[variable] != p.appEnvFile() {
-		return ""
-	}
-	differs := func(value string) bool { return value != p.env[variable] && !strings.HasPrefix(value, "$") }
-	for _, d := range p.site.main.Block.All().Named("fastcgi_param") {
-		if d.Arg(0) == variable && differs(d.Arg(1)) {
-			return d.Where()
-		}
-	}
-	if value, ok := p.pool.Env[variable]; ok && differs(value) {
-		return p.pool.File
-	}
-	return ""
-}
-
-// noteRivalSecrets warns about each copied secret that has a rival. Laravel usually prefers the rival,
-// but init cannot: a cached configuration ignores it, and nginx may not pass it to PHP.
-func (p *Plan) noteRivalSecrets() error {
-	for _, file := range p.copiedFromApp() {
-		name := variableIn(file)
-		if rival := p.rivalOf(name); rival != "" {
-			p.note(doctor.Warning, "secrets", p.appEnvFile(), name+" is copied from this file, but the app may use the different value in "+rival,
-				"delete the outdated one of the two lines, and run init again")
-		}
-	}
-	return nil
+	p.note(doctor.OK, "secrets", origin, variable+" is copied to "+p.host.secretFile(variable), "")
 }
 
 // noteOverriddenSecrets warns about the app's signing secrets for which oncegate's env file has

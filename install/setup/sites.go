@@ -89,14 +89,13 @@ func (p *Plan) chooseSite(ctx context.Context, o Options) error {
 	i := slices.IndexFunc(sites, func(s Site) bool { return leadsTo(s.record.Dir, o.Dir) && leadsTo(o.Dir, s.record.Dir) })
 	if i < 0 {
 		i = slices.IndexFunc(sites, func(s Site) bool { return s.movedTo(p.host, o.Dir) })
-		// A copy of a site's nginx file looks the same as a move that has kept the old server block.
-		if i >= 0 && sites[i].isServed(p.host) {
-			return sites[i].copiedOrMoved(p.host, o.Dir)
+		if i >= 0 {
+			err = sites[i].checkNotCopied(p.host, o.Dir)
 		}
 	}
 	if i >= 0 {
 		p.host.ConfigDir = sites[i].ConfigDir
-		return nil
+		return err
 	}
 	if p.Name, err = p.host.siteName(ctx, o); err != nil {
 		return err

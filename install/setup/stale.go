@@ -170,17 +170,15 @@ func (s Site) movedTo(h Host, dir string) bool {
 	return rootIn(found.main, dir) != "" && rootIn(found.main, s.record.Dir) == ""
 }
 
-// isServed reports whether a server block for the site's own app still sends webhooks to oncegate.
-func (s Site) isServed(h Host) bool {
+// checkNotCopied returns an error if a server block for the site's own app still sends webhooks to
+// oncegate. The block for dir may then be a copy for another app, which looks the same as a move.
+func (s Site) checkNotCopied(h Host, dir string) error {
 	h.ConfigDir = s.ConfigDir
-	found, _ := h.findSite(s.record.Dir, "") // it also returns the blocks after an error
-	senders := filter(found.http.Block.Named("server"), h.sendsWebhooks)
-	return slices.ContainsFunc(senders, func(d directive) bool { return rootIn(d, s.record.Dir) != "" })
-}
-
-// copiedOrMoved returns the error for an app in dir whose server block shares the site's snippet.
-func (s Site) copiedOrMoved(h Host, dir string) error {
-	h.ConfigDir = s.ConfigDir
+	found, _ := h.findSite(dir, s.Name) // movedTo has found it
+	isOriginal := func(d directive) bool { return h.sendsWebhooks(d) && rootIn(d, s.record.Dir) != "" }
+	if !slices.ContainsFunc(found.http.Block.Named("server"), isOriginal) {
+		return nil
+	}
 	return fmt.Errorf("nginx's server blocks for %[1]s and %[2]s both send their webhooks to %[3]s, because both include %[4]s\n"+
 		"if %[2]s is another app, remove that line from its block\n"+
 		"if %[3]s has moved there, remove the line from the block for %[1]s instead\n"+

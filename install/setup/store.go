@@ -1,7 +1,6 @@
 package setup
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net/url"
@@ -187,37 +186,18 @@ func (p *Plan) appDatabase() (string, error) {
 	return store.URL, nil
 }
 
-// HasOtherPassword reports whether the app's .env names the store from --store, but with another
-// password.
-func (p *Plan) HasOtherPassword() bool {
+// CheckPassword returns a warning if the app's .env names the store from --store, but with another password.
+func (p *Plan) CheckPassword() []health.Problem {
 	appURL, err := p.appDatabase()
-	if err != nil || !p.hasStoreFile() || appURL == p.Config.Store.URL {
-		return false
-	}
 	app := *p.Config
 	app.Store.URL = appURL
-	return p.Config.SharesClaims(&app)
-}
-
-// PasswordAdvice tells the user what to do if [Plan.HasOtherPassword].
-func (p *Plan) PasswordAdvice() string {
-	return "If you have changed the database's password, run `oncegate init --site " + p.Name + " --store laravel --apply`."
-}
-
-// checkPassword warns if the app has another password for the store.
-func (p *Plan) checkPassword(ctx context.Context) []health.Problem {
-	if !p.hasStoreFile() {
+	if err != nil || !p.hasStoreFile() || appURL == p.Config.Store.URL || !p.Config.SharesClaims(&app) {
 		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, appReadTimeout)
-	defer cancel()
-	if _, err := p.readEnvAsRecorded(ctx); err != nil || !p.HasOtherPassword() {
-		return nil // the follower reports an unreadable file
 	}
 	return []health.Problem{{
 		Kind: health.KindSite, Subject: "password", Warning: true, Notify: true,
 		Reason:   p.appEnvFile() + " has another password for the store than oncegate.",
-		NextStep: p.PasswordAdvice(),
+		NextStep: "If you have changed the database's password, run `oncegate init --site " + p.Name + " --store laravel --apply`.",
 	}}
 }
 

@@ -66,16 +66,16 @@ func TestStoreGetsTheAppsNewPasswordOnRequest(t *testing.T) {
 
 func TestOnlyANewPasswordIsReportedAsOne(t *testing.T) {
 	for variables, want := range map[string]bool{
-		"":                                           false,
-		"DB_PASSWORD=hunter3":                        true,
+		"":                    false,
+		"DB_PASSWORD=hunter3": true,
 		"DB_PASSWORD=hunter3\nDB_USERNAME=another":   false,
 		"DB_PASSWORD=hunter3\nDB_HOST=other.example": false,
 	} {
 		f := newStoreFixture(t)
 		f.write(t, "current/.env", appDatabase+variables)
 		p, _ := f.plan(t, "current", Options{})
-		if got := p.HasOtherPassword(); got != want {
-			t.Errorf("with %q, HasOtherPassword returned %t, want %t", variables, got, want)
+		if got := p.CheckPassword() != nil; got != want {
+			t.Errorf("with %q, init finds another password = %t, want %t", variables, got, want)
 		}
 		status := f.problems(t, p)
 		if got := strings.Contains(status, "oncegate init --site shop.example --store laravel --apply"); got != want || strings.Contains(status, "hunter") {

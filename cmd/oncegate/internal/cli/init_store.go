@@ -29,10 +29,10 @@ func (p *program) checkStore(ctx context.Context, plan *setup.Plan, f *initFlags
 			return fmt.Errorf("nothing was changed: %w", err)
 		}
 	}
-	if !joins && plan.HasOtherPassword() {
+	if password := plan.CheckPassword(); password != nil && !joins {
 		// Otherwise oncegate would not become ready after its restart, nor after the rollback.
 		if _, err := inspectStore(ctx, c); errors.Is(err, lock.ErrUnavailable) {
-			return fmt.Errorf("nothing was changed: cannot use the store %s: %w\n%s", c.Store, err, plan.PasswordAdvice())
+			return fmt.Errorf("nothing was changed: cannot use the store %s: %w\n%s", c.Store, err, password[0].NextStep)
 		}
 	}
 	if !moves {

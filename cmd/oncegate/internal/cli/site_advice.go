@@ -7,11 +7,8 @@ import (
 	"oncegate/admin/health"
 )
 
-// A siteName is the value of --site for the commands that advice suggests. It is empty on a server
-// with only one site.
-//
-// A running oncegate names its site only if that is an additional one, because it cannot see whether
-// the server has others.
+// A siteName is the value of --site for the commands in advice, or empty if the server has only one
+// site. A running oncegate cannot see the other sites, so its advice never names the first one.
 type siteName string
 
 var (
