@@ -218,6 +218,24 @@ func (tb *tab) learns(phrase string) {
 	tb.t.Logf("the page showed %q after %v", phrase, time.Since(began).Round(time.Second))
 }
 
+// A screen reader loses its place when the elements of a page are replaced.
+func TestUpdateKeepsAPageThatHasNotChanged(t *testing.T) {
+	t.Parallel()
+	g := serve(t, failingApp(t), "")
+	g.deliver(faultyOrder(4471, "database down"), "failed")
+	g.waitForLog(1)
+	tb := g.tab(newBrowser(t), "alice", "/waiting")
+	tb.follow(eventLink)
+	const asOf = `() => document.getElementById("as-of").dateTime`
+	// A duration on the page can change between two updates, so allow several.
+	tb.waitUntil("an update that keeps the heading", func() bool {
+		before := tb.eval(asOf)
+		tb.eval(`() => { window.heading = document.querySelector("h1") }`)
+		tb.waitUntil("an update", func() bool { return tb.eval(asOf) != before })
+		return tb.eval(`() => heading.isConnected`) == "true"
+	})
+}
+
 func TestPageSaysWhenItsUpdatesAreHeldBack(t *testing.T) {
 	t.Parallel()
 	g := serve(t, failingApp(t), "", "mode: inbox", "backlog: {count: 1}")

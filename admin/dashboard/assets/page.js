@@ -86,6 +86,8 @@ function replaceMain(next) {
   }]));
   main.className = next.className;
   main.dataset.revision = next.dataset.revision;
+  if (next.innerHTML === shownHTML) return; // new elements would lose a screen reader's place
+  shownHTML = next.innerHTML;
   main.replaceChildren(...next.childNodes);
   for (const [name, element] of places()) {
     const { open, focused, top, left } = before.get(name) ?? {};
@@ -203,6 +205,7 @@ main.addEventListener("submit", ({ submitter }) => {
 });
 
 let shownTitle = document.title;
+let shownHTML = main.innerHTML; // as the server sent it
 let lastSeen = asOf()?.dateTime;
 let lastWait = minWait;
 let refreshing; // aborts the refresh that is in progress
