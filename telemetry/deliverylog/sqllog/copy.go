@@ -2,6 +2,7 @@ package sqllog
 
 import (
 	"context"
+	"database/sql"
 	"math"
 )
 
@@ -79,19 +80,12 @@ func (s *Store) copyTags(ctx context.Context, source *Store, namespace string) e
 }
 
 // tagsAfter returns the next page of the tag rows of after's namespace.
-func (s *Store) tagsAfter(ctx context.Context, after tagRow) (tags []tagRow, err error) {
+func (s *Store) tagsAfter(ctx context.Context, after tagRow) ([]tagRow, error) {
 	const query = "SELECT hour, hash, digest_prefix FROM # WHERE namespace = ? AND (hour, hash, digest_prefix) > (?, ?, ?) ORDER BY " + tagKey + " LIMIT ?"
-	rows, err := s.db.QueryContext(ctx, s.dialect.expand(query), after.namespace, after.hour, after.hash, after.prefix, copyPage)
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
-	for rows.Next() {
+	scanTag := func(rows *sql.Rows) (tagRow, error) {
 		t := tagRow{namespace: after.namespace}
-		if err := rows.Scan(&t.hour, &t.hash, &t.prefix); err != nil {
-			return nil, err
-		}
-		tags = append(tags, t)
+		err := rows.Scan(&t.hour, &t.hash, &t.prefix)
+		return t, err
 	}
-	return tags, rows.Err()
+	return s.query(ctx, scanTag, query, after.namespace, after.hour, after.hash, after.prefix, copyPage)
 }

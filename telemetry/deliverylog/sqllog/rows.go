@@ -122,21 +122,32 @@ func (s *Store) Find(ctx context.Context, q deliverylog.Query) (entries []delive
 	return entries, nil
 }
 
-// readRows returns entries without decoding their details. from is the query after the word FROM.
-func (s *Store) readRows(ctx context.Context, from string, args ...any) (all []row, err error) {
-	rows, err := s.db.QueryContext(ctx, s.dialect.expand("SELECT "+columns+", lookup FROM "+from), args...)
+// query expands and runs a query, and returns the result of scan for each row.
+func (s *Store) query[T any](ctx context.Context, scan func(*sql.Rows) (T, error), text string, args ...any) (all []T, _ error) {
+	rows, err := s.db.QueryContext(ctx, s.dialect.expand(text), args...)
 	if err != nil {
 		return nil, err
 	}
 	defer rows.Close()
 	for rows.Next() {
-		r, err := scan(rows)
+		value, err := scan(rows)
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, r)
+		all = append(all, value)
 	}
 	return all, rows.Err()
+}
+
+// scanColumn reads a row that has only one column.
+func scanColumn[T any](rows *sql.Rows) (value T, err error) {
+	err = rows.Scan(&value)
+	return value, err
+}
+
+// readRows returns entries without decoding their details. from is the query after the word FROM.
+func (s *Store) readRows(ctx context.Context, from string, args ...any) ([]row, error) {
+	return s.query(ctx, scan, "SELECT "+columns+", lookup FROM "+from, args...)
 }
 
 func scan(rows *sql.Rows) (row, error) {
@@ -217,9 +228,13 @@ func (s *Store) Purge(ctx context.Context, namespace string, before time.Time, l
 	if err := s.purgeTagRows(ctx, namespace, hourOf(before)); err != nil {
 		return 0, s.wrapError("purge", err)
 	}
-	ids, err := s.expiredIDs(ctx, namespace, before, limit)
-	if err != nil || len(ids) == 0 {
-		return 0, err
+	const expired = "SELECT id FROM @ WHERE namespace = ? AND last_at < ? ORDER BY last_at LIMIT ?"
+	ids, err := s.query(ctx, scanColumn[any], expired, namespace, before.UnixMicro(), int64(limit))
+	if err != nil {
+		return 0, s.wrapError("purge", err)
+	}
+	if len(ids) == 0 {
+		return 0, nil
 	}
 	done, err := s.db.ExecContext(ctx, s.dialect.expand("DELETE FROM @ WHERE id IN ("+strings.Repeat("?, ", len(ids)-1)+"?) AND last_at < ?"),
 		append(ids, before.UnixMicro())...)
@@ -231,25 +246,4 @@ func (s *Store) Purge(ctx context.Context, namespace string, before time.Time, l
 		return 0, s.wrapError("purge", err)
 	}
 	return int(n), nil
-}
-
-// expiredIDs returns the IDs of up to limit entries whose Last is earlier than before.
-func (s *Store) expiredIDs(ctx context.Context, namespace string, before time.Time, limit int) (ids []any, err error) {
-	rows, err := s.db.QueryContext(ctx, s.dialect.expand("SELECT id FROM @ WHERE namespace = ? AND last_at < ? ORDER BY last_at LIMIT ?"),
-		namespace, before.UnixMicro(), int64(limit))
-	if err != nil {
-		return nil, s.wrapError("purge", err)
-	}
-	defer rows.Close()
-	for rows.Next() {
-		var id []byte
-		if err := rows.Scan(&id); err != nil {
-			return nil, s.wrapError("purge", err)
-		}
-		ids = append(ids, id)
-	}
-	if err := rows.Err(); err != nil {
-		return nil, s.wrapError("purge", err)
-	}
-	return ids, nil
 }

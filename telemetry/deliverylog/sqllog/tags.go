@@ -111,22 +111,14 @@ func (s *Store) purgeTagRows(ctx context.Context, namespace string, before int64
 }
 
 // integers runs a single-column query and returns the values that are not NULL.
-func (s *Store) integers(ctx context.Context, text string, args ...any) (all []int64, err error) {
-	rows, err := s.db.QueryContext(ctx, s.dialect.expand(text), args...)
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
-	for rows.Next() {
-		var n sql.NullInt64
-		if err := rows.Scan(&n); err != nil {
-			return nil, err
-		}
+func (s *Store) integers(ctx context.Context, text string, args ...any) (all []int64, _ error) {
+	values, err := s.query(ctx, scanColumn[sql.NullInt64], text, args...)
+	for _, n := range values {
 		if n.Valid {
 			all = append(all, n.Int64)
 		}
 	}
-	return all, rows.Err()
+	return all, err
 }
 
 // list formats a non-empty list of numbers for an IN clause.
