@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net"
 
 	"oncegate/cmd/oncegate/internal/systemd"
 	"oncegate/config"
@@ -17,8 +16,9 @@ import (
 func StartLocal(ctx context.Context, version string, log io.Writer, configure func(Addresses) (*config.Config, error)) (stop func() error, err error) {
 	s := &service{version: version, sockets: new(systemd.Sockets)}
 	s.log = telemetry.NewLogger(log, &s.level)
-	if err := s.listenOnFreePorts(); err != nil {
-		return nil, err
+	const freePort = "127.0.0.1:0"
+	if err := s.openListeners(&config.Config{Listen: freePort, Health: freePort, Admin: freePort}); err != nil {
+		return nil, errors.Join(err, s.closeListeners())
 	}
 	c, err := configure(s.addresses())
 	if err != nil {
@@ -28,18 +28,4 @@ func StartLocal(ctx context.Context, version string, log io.Writer, configure fu
 		return nil, err
 	}
 	return s.stop, nil
-}
-
-// listenOnFreePorts opens all listeners on free loopback ports. If one fails, it closes the
-// others.
-func (s *service) listenOnFreePorts() (err error) {
-	for _, l := range []struct {
-		field string
-		into  *net.Listener
-	}{{"listen", &s.publicListener}, {"health", &s.healthListener}, {"admin", &s.adminListener}} {
-		if *l.into, err = listen(l.field, "127.0.0.1:0"); err != nil {
-			return errors.Join(err, s.closeListeners())
-		}
-	}
-	return nil
 }
