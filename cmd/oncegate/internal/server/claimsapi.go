@@ -22,7 +22,7 @@ func (s *service) startClaims(c *config.Config) error {
 		if err != nil {
 			return errors.Join(fmt.Errorf("claims API: %w; choose another address with the claims setting", err), s.closeClaims())
 		}
-		s.serving.Go(func() { s.serveClaims(l) })
+		s.serve("claims", func() error { return s.claims.Serve(l) })
 	}
 	return nil
 }
@@ -35,15 +35,6 @@ func (s *service) listenForClaims(address string) (net.Listener, error) {
 		}
 	}
 	return claimsapi.Listen(address)
-}
-
-func (s *service) serveClaims(l net.Listener) {
-	if err := s.claims.Serve(l); err != nil {
-		select {
-		case s.listenerErr <- fmt.Errorf("claims listener: %w", err):
-		default: // another listener has already triggered shutdown
-		}
-	}
 }
 
 // closeClaims stops the claims API within the store timeout. It does not wait for running

@@ -49,6 +49,18 @@ func listen(field, address string) (net.Listener, error) {
 	return l, nil
 }
 
+// serve runs the named listener's server in the background. If that fails, the process shuts down.
+func (s *service) serve(name string, run func() error) {
+	s.serving.Go(func() {
+		if err := run(); err != nil {
+			select {
+			case s.listenerErr <- fmt.Errorf("%s listener: %w", name, err):
+			default: // another listener has already triggered shutdown
+			}
+		}
+	})
+}
+
 // keepListeners asks systemd to keep the public and admin ports open after this process has
 // ended. The health port closes, so that a check fails at once while oncegate is not running.
 func (s *service) keepListeners() {
