@@ -13,6 +13,7 @@ import (
 	"oncegate/delivery"
 	"oncegate/provider"
 	"oncegate/transport/agentproto"
+	"oncegate/transport/forward"
 	"oncegate/transport/httpserver"
 )
 
@@ -215,20 +216,7 @@ type Disabled struct {
 func (d *Disabled) Has(r *Route) bool { return d.Errors[r.Name] != "" }
 
 // An Upstream is the address of the app.
-type Upstream struct {
-	// Scheme is http, https, unix (HTTP over a unix socket) or fcgi.
-	Scheme string
-	// Address is host:port, or the absolute path of a socket.
-	Address string
-	// Host is the TLS server name. It does not affect the Host header.
-	Host string
-	// Root is the document root of an fcgi upstream, an absolute path.
-	Root string
-	// IdleTimeout is how long an idle connection stays open. Zero disables reuse.
-	IdleTimeout time.Duration
-	// Bind is the address to connect from. If it is zero, the system chooses.
-	Bind netip.Addr
-}
+type Upstream forward.Upstream
 
 // String returns the upstream's URL as it is written in the configuration.
 func (up Upstream) String() string {
