@@ -9,8 +9,7 @@ import (
 )
 
 // Gauges supply current values for metrics. Each function is called on every scrape and
-// export. It must be safe for concurrent use and must not block or query the store. If a
-// function is nil, its metric is omitted.
+// export. It must be safe for concurrent use and must not block or query the store.
 type Gauges struct {
 	// InFlight is the number of deliveries in progress.
 	InFlight func() int64
@@ -24,7 +23,7 @@ type Gauges struct {
 	Dropped func() int64
 }
 
-// Observe registers a metric for each function in g that is not nil. Call it once.
+// Observe registers a metric for each function in g. None may be nil. Call it once.
 func (t *Telemetry) Observe(g Gauges) error {
 	return errors.Join(
 		t.gauge("oncegate.in_flight", "{delivery}", "Deliveries in flight.", g.InFlight),
@@ -36,9 +35,6 @@ func (t *Telemetry) Observe(g Gauges) error {
 }
 
 func asGauge(f func() bool) func() int64 {
-	if f == nil {
-		return nil
-	}
 	return func() int64 { return boolToInt(f()) }
 }
 
@@ -50,9 +46,6 @@ func boolToInt(b bool) int64 {
 }
 
 func (t *Telemetry) gauge(name, unit, description string, f func() int64) error {
-	if f == nil {
-		return nil
-	}
 	_, err := t.meter.Int64ObservableGauge(name, metric.WithUnit(unit), metric.WithDescription(description),
 		metric.WithInt64Callback(func(_ context.Context, o metric.Int64Observer) error {
 			o.Observe(f())
@@ -63,9 +56,6 @@ func (t *Telemetry) gauge(name, unit, description string, f func() int64) error 
 
 // total registers a counter whose value comes from f.
 func (t *Telemetry) total(name, unit, description string, f func() int64) error {
-	if f == nil {
-		return nil
-	}
 	_, err := t.meter.Int64ObservableCounter(name, metric.WithUnit(unit), metric.WithDescription(description),
 		metric.WithInt64Callback(func(_ context.Context, o metric.Int64Observer) error {
 			o.Observe(f())
