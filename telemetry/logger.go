@@ -127,12 +127,6 @@ func (w *LogWriter) run() {
 		select {
 		case line := <-w.lines:
 			w.write(line, &reported)
-			continue
-		default:
-		}
-		select {
-		case line := <-w.lines:
-			w.write(line, &reported)
 		case <-w.end:
 			if len(w.lines) == 0 {
 				return
