@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -44,31 +45,17 @@ Only the store's settings are read. If ONCEGATE_STORE is set, no file is needed.
 	return cmd
 }
 
-func migrate(ctx context.Context, c *config.Config) (err error) {
+func migrate(ctx context.Context, c *config.Config) error {
 	store, err := stores.New(c.Store, 0)
 	if err != nil {
 		return err
 	}
-	defer func() {
-		if closeErr := store.Close(); err == nil {
-			err = closeErr
-		}
-	}()
-	if err := store.Migrate(ctx); err != nil {
+	if err := cmp.Or(store.Migrate(ctx), store.Close()); err != nil {
 		return err
 	}
-	return migrateDeliveryLog(ctx, c)
-}
-
-func migrateDeliveryLog(ctx context.Context, c *config.Config) (err error) {
-	store, err := stores.OpenDeliveryLog(c)
-	if store == nil || err != nil {
+	deliveryLog, err := stores.OpenDeliveryLog(c)
+	if deliveryLog == nil || err != nil {
 		return err
 	}
-	defer func() {
-		if closeErr := store.Close(); err == nil {
-			err = closeErr
-		}
-	}()
-	return store.Migrate(ctx)
+	return cmp.Or(deliveryLog.Migrate(ctx), deliveryLog.Close())
 }
