@@ -154,7 +154,7 @@ func (f *adminFlags) timeLimit() time.Duration {
 // adminURL parses --admin.
 func (f *adminFlags) adminURL() (*url.URL, error) {
 	at, err := url.Parse(f.admin)
-	if err != nil || !isHTTP(at) || at.Host == "" {
+	if err != nil || !config.IsWebScheme(at.Scheme) || at.Host == "" {
 		return nil, &usageError{errors.New("--admin must be a URL, such as http://127.0.0.1:9181")}
 	}
 	return at, nil
@@ -188,10 +188,8 @@ func (p *program) token(f *adminFlags) (string, error) {
 		}
 		return strings.TrimSpace(string(configfile.DecodeText(text))), nil
 	}
-	for _, variable := range p.env {
-		if value, ok := strings.CutPrefix(variable, "ONCEGATE_ADMIN_TOKEN="); ok && value != "" {
-			return strings.TrimSpace(value), nil
-		}
+	if token := p.getenv("ONCEGATE_ADMIN_TOKEN"); token != "" {
+		return strings.TrimSpace(token), nil
 	}
 	dir, err := configfile.StateDir(p.find(f.options(p.env)))
 	if err != nil {
@@ -240,8 +238,6 @@ func adminError(err error) error {
 	}
 	return err
 }
-
-func isHTTP(u *url.URL) bool { return u.Scheme == "http" || u.Scheme == "https" }
 
 // dialAddress converts a listen address to one that can be dialed, by replacing a wildcard
 // host with localhost.

@@ -38,10 +38,8 @@ does not by itself make a running container unhealthy.`,
 const defaultHealth = "127.0.0.1:9180"
 
 func (p *program) healthAddress(flags *configFlags) string {
-	for _, line := range p.env {
-		if value, ok := strings.CutPrefix(line, "ONCEGATE_HEALTH="); ok && value != "" {
-			return value
-		}
+	if address := p.getenv("ONCEGATE_HEALTH"); address != "" {
+		return address
 	}
 	o := flags.options(p.env)
 	// Call configfile.Find directly, because p.find would print the file's name, and health
