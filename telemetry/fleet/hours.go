@@ -40,26 +40,22 @@ const (
 
 // Add adds other counts.
 func (c *Counts) Add(other *Counts) {
-	for word, n := range other.Results {
-		add(&c.Results, word, n)
-	}
-	for word, n := range other.WouldReject {
-		add(&c.WouldReject, word, n)
-	}
-	for word, n := range other.Attempts {
-		add(&c.Attempts, word, n)
-	}
-	for word, n := range other.Retries {
-		add(&c.Retries, word, n)
-	}
-	for word, n := range other.Transactions {
-		add(&c.Transactions, word, n)
-	}
+	addAll(&c.Results, other.Results)
+	addAll(&c.WouldReject, other.WouldReject)
+	addAll(&c.Attempts, other.Attempts)
+	addAll(&c.Retries, other.Retries)
+	addAll(&c.Transactions, other.Transactions)
 	c.Stored += other.Stored
 	c.Duplicates += other.Duplicates
 	c.Late += other.Late
 	for e := range effects {
 		c.Effects[e] += other.Effects[e]
+	}
+}
+
+func addAll(to *map[string]int64, counts map[string]int64) {
+	for word, n := range counts {
+		add(to, word, n)
 	}
 }
 
