@@ -79,7 +79,7 @@ func ApacheErrorPages(files map[string]string) (r Report) {
 func (r *Report) apache(names []string) {
 	files := map[string]string{}
 	for _, name := range bounded(names) {
-		data, err := readSettings(name)
+		data, err := untrusted.ReadFile(name, maxSettings)
 		if err != nil {
 			r.add("error page", name, Skipped, "cannot be read: "+reason(err), "")
 			continue

@@ -1,16 +1,14 @@
 package doctor
 
 import (
-	"errors"
 	"fmt"
-	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
 	"oncegate/config"
 	"oncegate/internal/strictyaml"
+	"oncegate/internal/untrusted"
 )
 
 // Limits on the size and number of the configuration files that are read.
@@ -45,7 +43,7 @@ func (r *Report) limits(o Options, mayUseFPM map[config.Upstream]bool) {
 
 func (r *Report) readPools(files []string) (pools []Pool) {
 	for _, name := range bounded(slices.Sorted(slices.Values(files))) {
-		data, err := readSettings(name)
+		data, err := untrusted.ReadFile(name, maxSettings)
 		if err != nil {
 			r.add("app_limit", name, Skipped, "cannot be read: "+reason(err), "")
 			continue
@@ -135,22 +133,4 @@ func (r *Report) poolLimits(a app, pools []Pool) {
 			r.add("app_limit", where, OK, fmt.Sprintf("%s; the pool ends a request after %s", strictyaml.FormatDuration(a.limit), strictyaml.FormatDuration(p.Limit)), "")
 		}
 	}
-}
-
-var errTooLong = errors.New("file is too large")
-
-func readSettings(name string) ([]byte, error) {
-	f, err := os.Open(filepath.Clean(name))
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	if info, err := f.Stat(); err != nil || !info.Mode().IsRegular() {
-		return nil, errors.Join(err, errors.New("not a regular file"))
-	}
-	data, err := io.ReadAll(io.LimitReader(f, maxSettings+1))
-	if err == nil && len(data) > maxSettings {
-		err = errTooLong
-	}
-	return data, err
 }
