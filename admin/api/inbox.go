@@ -35,9 +35,7 @@ func (s *Server) inboxEndpoints(in *input) []endpoint {
 			all, err := service.Inboxes(ctx)
 			return Inboxes{all}, err
 		}),
-		get("/v1/locks", "List the object locks that are held.", func(ctx context.Context) (admin.ObjectLocks, error) {
-			return service.ObjectLocks(ctx)
-		}),
+		get("/v1/locks", "List the object locks that are held.", service.ObjectLocks),
 		get("/v1/queues", "List queues with their consumers on all replicas.", func(ctx context.Context) (Queues, error) {
 			all, err := service.Queues(ctx)
 			return Queues{all}, err
