@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"log/slog"
 	"os"
 	"strings"
@@ -116,10 +115,6 @@ func (h *errorHandler) handle(err error) {
 	h.log.Warn("telemetry export failed", "error", outcome.Cut(err.Error()), "suppressed", h.suppressed)
 	h.last = time.Now()
 	h.suppressed = 0
-}
-
-func errorText(v []any) string {
-	return strings.TrimSpace(fmt.Sprintln(v...))
 }
 
 const overHTTP, overGRPC = "http/protobuf", "grpc"

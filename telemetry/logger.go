@@ -3,16 +3,12 @@ package telemetry
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"sync/atomic"
 	"time"
 )
-
-// ErrLevel means that a log level is not debug, info, warn or error.
-var ErrLevel = errors.New("invalid log level")
 
 // ParseLevel returns the named level. An empty name means info.
 func ParseLevel(name string) (slog.Level, error) {
@@ -26,7 +22,7 @@ func ParseLevel(name string) (slog.Level, error) {
 	case "error":
 		return slog.LevelError, nil
 	}
-	return 0, fmt.Errorf("%w: %q; use debug, info, warn or error", ErrLevel, name)
+	return 0, fmt.Errorf("invalid log level: %q; use debug, info, warn or error", name)
 }
 
 // NewTextLogger returns a logger that writes human-readable lines to w, one per Write call.
