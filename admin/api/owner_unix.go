@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"os"
 	"syscall"
+
+	"oncegate/internal/untrusted"
 )
 
 // dontFollow stops open from following a symbolic link or blocking on a named pipe that an
@@ -26,19 +28,15 @@ func checkOwner(f *os.File, dir string) error {
 	if err != nil {
 		return err
 	}
-	mine, ok1 := info.Sys().(*syscall.Stat_t)
-	theirs, ok2 := folder.Sys().(*syscall.Stat_t)
+	owner, _ := untrusted.OwnerOf(info)
+	folderOwner, _ := untrusted.OwnerOf(folder)
 	open := folder.Mode().Perm()&0o002 != 0
-	if !ok1 || !ok2 {
-		return errors.New("has no owner information")
-	}
-	ownOrRoot := mine.Uid == uint32(os.Geteuid()) || mine.Uid == 0
-	ownsFolder := mine.Uid == theirs.Uid && !open
+	ownsFolder := owner == folderOwner && !open
 	switch {
 	case !info.Mode().IsRegular():
 		return errors.New("is not a regular file")
-	case !ownOrRoot && !ownsFolder:
-		return fmt.Errorf("belongs to another user (%d)", mine.Uid)
+	case untrusted.OwnedByOther(info) && !ownsFolder:
+		return fmt.Errorf("belongs to another user (%d)", owner)
 	case info.Mode().Perm()&0o006 != 0:
 		return fmt.Errorf("can be read or changed by every user of this machine (mode %04o)", info.Mode().Perm())
 	}

@@ -25,5 +25,5 @@ func CreateForOwner(name string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(f.Chown(ownerOf(folder)), f.Close())
+	return errors.Join(f.Chown(OwnerOf(folder)), f.Close())
 }

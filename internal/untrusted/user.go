@@ -62,3 +62,9 @@ func byNameOrID[T any](text string, byName, byID func(string) (T, error)) (T, er
 	}
 	return byName(text)
 }
+
+// OwnedByOther reports whether a file belongs to neither the current user nor root.
+func OwnedByOther(info os.FileInfo) bool {
+	owner, _ := OwnerOf(info)
+	return owner > 0 && owner != os.Geteuid()
+}

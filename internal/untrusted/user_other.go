@@ -8,10 +8,8 @@ import (
 	"os/exec"
 )
 
-// OwnedByOther returns false, because this platform has no Unix file ownership.
-func OwnedByOther(os.FileInfo) bool { return false }
-
-func ownerOf(os.FileInfo) (uid, gid int) { return -1, -1 }
+// OwnerOf returns -1 for both IDs, because this platform has no Unix file ownership.
+func OwnerOf(os.FileInfo) (uid, gid int) { return -1, -1 }
 
 func writableWithoutRoot(os.FileInfo) bool { return false }
 

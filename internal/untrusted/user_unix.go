@@ -10,13 +10,8 @@ import (
 	"syscall"
 )
 
-// OwnedByOther reports whether a file belongs to neither the current user nor root.
-func OwnedByOther(info os.FileInfo) bool {
-	owner := int(info.Sys().(*syscall.Stat_t).Uid)
-	return owner != 0 && owner != os.Geteuid()
-}
-
-func ownerOf(info os.FileInfo) (uid, gid int) {
+// OwnerOf returns the user and group that a file belongs to.
+func OwnerOf(info os.FileInfo) (uid, gid int) {
 	stat := info.Sys().(*syscall.Stat_t)
 	return int(stat.Uid), int(stat.Gid)
 }
