@@ -126,10 +126,7 @@ func (u Upstream) attributes() []attribute.KeyValue {
 	if err != nil {
 		return []attribute.KeyValue{semconv.ServerAddress(u.Address), semconv.URLScheme(u.Scheme)}
 	}
-	number, err := strconv.Atoi(port)
-	if err != nil {
-		number = 0
-	}
+	number, _ := strconv.Atoi(port) // 0 if the port is a name
 	return []attribute.KeyValue{semconv.ServerAddress(host), semconv.ServerPort(number), semconv.URLScheme(u.Scheme)}
 }
 
