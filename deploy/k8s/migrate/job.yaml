@@ -4,6 +4,11 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   name: oncegate-migrate
+  # A Job cannot be changed, so Argo CD and Flux must replace it. A PreSync hook would block
+  # every deployment while the store is down, including an emergency stop.
+  annotations:
+    argocd.argoproj.io/hook: Sync
+    kustomize.toolkit.fluxcd.io/force: enabled
 spec:
   backoffLimit: 3
   ttlSecondsAfterFinished: 3600
