@@ -133,6 +133,9 @@ func checkDist(t *testing.T, dir string) {
 		}
 	})
 	t.Run("packaged documentation", func(t *testing.T) { checkPackagedDocs(t, dir) })
+	t.Run("templates for Helm", func(t *testing.T) {
+		run(t, exec.Command("cmp", dir+"/_oncegate.tpl", "../../deploy/helm/example/templates/_oncegate.tpl"))
+	})
 	t.Run("checksums", func(t *testing.T) { checkSums(t, dir) })
 	if !*wholeRelease {
 		return
