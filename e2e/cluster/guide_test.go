@@ -26,6 +26,11 @@ func (s *site) readGuide() (g guide) {
 // readSection sets steps to the blocks of commands in a section of the guide, with the site's
 // addresses and secrets.
 func (s *site) readSection(heading string, steps ...*string) {
+	s.readBlocks("sh", heading, steps...)
+}
+
+// readBlocks is like readSection, for the blocks in any language.
+func (s *site) readBlocks(language, heading string, steps ...*string) {
 	page, err := os.ReadFile("../../docs/guides/kubernetes.md")
 	if err != nil {
 		s.t.Fatal(err)
@@ -36,12 +41,13 @@ func (s *site) readSection(heading string, steps ...*string) {
 		"whsec_...", firstSecret,
 		"postgres://oncegate:PASSWORD@postgres.example/oncegate", s.storeURL("postgres"),
 		"https://shop.example", s.url(),
+		"https://oncegate.corp.example", s.adminURL(),
 		"https://hooks.slack.com/services/...", "http://"+s.tools+":8000",
 		"\noncegate doctor", "\noutside oncegate doctor",
 	).Replace(section)
-	blocks := regexp.MustCompile("(?ms)^```sh\n(.*?)^```").FindAllStringSubmatch(section, -1)
+	blocks := regexp.MustCompile("(?ms)^```"+language+"\n(.*?)^```").FindAllStringSubmatch(section, -1)
 	if len(blocks) != len(steps) {
-		s.t.Fatalf("the guide's section %q has %d blocks of commands, want %d", heading, len(blocks), len(steps))
+		s.t.Fatalf("the guide's section %q has %d blocks of %s, want %d", heading, len(blocks), language, len(steps))
 	}
 	for i, step := range steps {
 		*step = blocks[i][1]

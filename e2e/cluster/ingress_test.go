@@ -2,6 +2,8 @@ package cluster
 
 func (s *site) url() string { return "http://" + s.host }
 
+func (s *site) adminURL() string { return "http://admin." + s.host }
+
 func (s *site) serviceAddress(name string) string {
 	return s.run("kubectl get service " + name + " -o jsonpath={.spec.clusterIP}")
 }

@@ -160,6 +160,30 @@ func (s *site) write(name, text string) {
 	}
 }
 
+func (s *site) read(name string) string {
+	s.t.Helper()
+	text, err := os.ReadFile(filepath.Join(s.dir, name))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return string(text)
+}
+
+func (s *site) append(name, text string) {
+	s.t.Helper()
+	s.write(name, s.read(name)+text)
+}
+
+// edit replaces a text that must occur once in the file.
+func (s *site) edit(name, from, to string) {
+	s.t.Helper()
+	text := s.read(name)
+	if n := strings.Count(text, from); n != 1 {
+		s.t.Fatalf("%s contains %q %d times, want once", name, from, n)
+	}
+	s.write(name, strings.Replace(text, from, to, 1))
+}
+
 func (s *site) sql(port int, statements string) string {
 	s.t.Helper()
 	return s.run(fmt.Sprintf("kubectl exec tools -- psql -At -p %d -c '%s'", port, statements))

@@ -99,6 +99,17 @@ func (s *site) wantOneEffectEach() {
 	s.t.Logf("%d of %d events took effect once", len(s.events)-len(lost)-len(repeated), len(s.events))
 }
 
+// wantRepeatsButNoLoss checks the events whose duplicates could reach the app, and forgets them.
+func (s *site) wantRepeatsButNoLoss() {
+	s.t.Helper()
+	lost, repeated := s.wrongEffects()
+	s.t.Logf("%d of %d events took effect more than once", len(repeated), len(s.events))
+	if len(lost) > 0 || len(repeated) == 0 {
+		s.t.Errorf("%d events were lost and %d repeated; the app alone should repeat some and lose none", len(lost), len(repeated))
+	}
+	s.events = nil
+}
+
 const inSidecar = "kubectl exec deployment/shop -c oncegate -- "
 
 // drain waits until the inbox is empty, and checks that no event needs an operator.
