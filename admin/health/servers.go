@@ -2,6 +2,7 @@ package health
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -92,11 +93,7 @@ func (f *Facts) differingSecrets(r *config.Route) []Problem {
 // describeSecretGroups names the hosts of each group of replicas. The smallest group comes first,
 // because it is the most likely to be wrong.
 func describeSecretGroups(byID map[string][]fleet.Replica) string {
-	var groups [][]fleet.Replica
-	for _, group := range byID {
-		groups = append(groups, group)
-	}
-	slices.SortFunc(groups, func(a, b []fleet.Replica) int {
+	groups := slices.SortedFunc(maps.Values(byID), func(a, b []fleet.Replica) int {
 		return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(listHosts(a), listHosts(b)))
 	})
 	var others []string
