@@ -12,17 +12,11 @@ import (
 
 // ParseLevel returns the named level. An empty name means info.
 func ParseLevel(name string) (slog.Level, error) {
-	switch name {
-	case "debug":
-		return slog.LevelDebug, nil
-	case "", "info":
-		return slog.LevelInfo, nil
-	case "warn":
-		return slog.LevelWarn, nil
-	case "error":
-		return slog.LevelError, nil
+	var level slog.Level
+	if name != "" && level.UnmarshalText([]byte(name)) != nil {
+		return 0, fmt.Errorf("invalid log level: %q; use debug, info, warn or error", name)
 	}
-	return 0, fmt.Errorf("invalid log level: %q; use debug, info, warn or error", name)
+	return level, nil
 }
 
 // NewTextLogger returns a logger that writes human-readable lines to w, one per Write call.
