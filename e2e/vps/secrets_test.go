@@ -127,7 +127,7 @@ func (s *rotatingSite) rotateCached(t *testing.T) {
 func (s *rotatingSite) rollBack(t *testing.T) {
 	cache := "/home/forge/" + s.name + "/bootstrap/cache/config.php"
 	s.artisan(t, "config:cache")
-	s.Run(t, "cp -p "+cache+" /root/earlier.php")
+	s.Run(t, "cp "+cache+" /root/earlier.php")
 	done := s.event()
 	s.wantResult(t, done, s.next, "fresh")
 
@@ -135,7 +135,8 @@ func (s *rotatingSite) rollBack(t *testing.T) {
 	s.artisan(t, "config:cache")
 	s.waitForResult(t, done, s.old, "unverified")
 
-	s.Run(t, "cp -p /root/earlier.php "+cache)
+	// A real release has its own path. Here, OPcache could miss a change within one second.
+	s.Run(t, "cp /root/earlier.php "+cache+"; systemctl restart 'php*-fpm.service'")
 	s.waitForResult(t, done, s.old, "replay")
 	s.wantRunsOnce(t, s.old)
 
