@@ -274,7 +274,8 @@ func TestEventOfALargeBatchNamesTheFilterThatSendsIt(t *testing.T) {
 	for appStatus, status := range map[int]string{500: "held", 429: "failed", 200: "done"} {
 		withShop(t, inBatches+", store_requests: full", func(t *testing.T, s *shop) {
 			s.deliverPadded(appStatus, large, numbered(60)...)
-			filter := "--scope acme --status " + status
+			// The lone retry may hold its events, which then run only with the flag.
+			filter := "--scope acme --status " + status + " --with-batch --reason resend`, and select only that batch"
 			retry := s.decision(admin.ActionRetry, "e1", "e2")
 			s.wantNote(s.plan(retry), filter)
 			if got := display.Outcome(&s.decide(retry, "nothing was sent for 2 events", 0)[0]); !strings.Contains(got, filter) {

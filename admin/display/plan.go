@@ -143,12 +143,11 @@ func batchNotes(p *admin.Plan) (notes []Note) {
 }
 
 // BatchAdvice says how to send a large batch, given an event of it that does not store the request.
+// The command needs --with-batch if a retry of that event alone has left it held.
 func BatchAdvice(scope string, status admin.EventStatus) string {
-	text := fmt.Sprintf("to send a large batch once, retry its events together with `oncegate events retry --scope %s --status %s --reason resend`", admin.ShellWord(scope), status)
-	if status == admin.StatusDone {
-		text += ", and select only that batch with --since and --until, because every selected event runs again"
-	}
-	return text
+	command := fmt.Sprintf("oncegate events retry --scope %s --status %s --with-batch --reason resend", admin.ShellWord(scope), status)
+	return "to send a large batch once, retry its events together with `" + command + "`, " +
+		"and select only that batch with --since and --until, because every selected event runs again"
 }
 
 func unfinished(s admin.Sibling) bool {
