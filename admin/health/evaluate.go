@@ -35,12 +35,13 @@ func Evaluate(f *Facts) *Report {
 	f.addRefusals(report)
 	shared := slices.Concat(f.outage(), f.ephemeral(), f.abandoned(), f.unshared())
 	report.Problems = failuresFirst(slices.Concat(shared, report.Problems, f.unconfiguredScopes(report.Routes), f.dataLoss(), f.channels(), f.failedReload(), f.replicas()))
-	f.addSite(report.Problems)
-	f.addSite(shared)
+	site := Site(f.Config.Site)
+	site.InProblems(report.Problems)
+	site.InProblems(shared)
 	for i := range report.Routes {
 		f.addDoubts(&report.Routes[i])
 		report.Routes[i].Unfinished = f.countUnfinished(report.Routes[i])
-		f.addSite(report.Routes[i].Problems)
+		site.InProblems(report.Routes[i].Problems)
 		report.Routes[i].applyProblems(f.applyOutage(&report.Routes[i], shared))
 	}
 	report.Unfinished = f.countUnfinished(report.Routes...)

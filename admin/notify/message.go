@@ -76,7 +76,7 @@ func (m *message) render(c *config.Config) {
 	for _, p := range m.Resolved[:min(len(m.Resolved), maxListed)] {
 		fmt.Fprintf(&b, "\nResolved: %s\n", p.Lines("")[0])
 	}
-	fmt.Fprintln(&b, health.ForSite(c, "\nFor the full status, run `oncegate status`."))
+	fmt.Fprintln(&b, health.Site(c.Site).InText("\nFor the full status, run `oncegate status`."))
 	if c.AdminURL != nil {
 		fmt.Fprintln(&b, "Dashboard:", c.AdminURL)
 	}

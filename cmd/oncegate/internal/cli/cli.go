@@ -133,7 +133,7 @@ func (p *program) printError(err error) {
 		}
 		fmt.Fprintf(p.stderr, "oncegate: invalid configuration (%s)%s\n", count(len(configErrs), "error"), hint)
 	default:
-		fmt.Fprintln(p.stderr, "oncegate:", p.siteOf(p.searched).inText(err.Error()))
+		fmt.Fprintln(p.stderr, "oncegate:", p.siteOf(p.searched).InText(err.Error()))
 	}
 	if _, ok := errors.AsType[*usageError](err); ok {
 		fmt.Fprintln(p.stderr, "Run `oncegate --help` or `oncegate COMMAND --help` for usage.")

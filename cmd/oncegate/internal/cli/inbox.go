@@ -68,10 +68,10 @@ func (p *program) printInboxes(inboxes []admin.Inbox, queues []admin.QueueStatus
 	}
 	site := p.siteOf(p.searched)
 	for i := range inboxes {
-		printProblems(p.stdout, site.inProblems(health.ExplainInbox(&inboxes[i])))
+		printProblems(p.stdout, site.InProblems(health.ExplainInbox(&inboxes[i])))
 	}
 	for i := range queues {
-		printProblems(p.stdout, site.inProblems(health.QueueProblems(&queues[i], time.Now())))
+		printProblems(p.stdout, site.InProblems(health.QueueProblems(&queues[i], time.Now())))
 	}
 	return nil
 }

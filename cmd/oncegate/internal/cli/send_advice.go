@@ -84,7 +84,7 @@ func (a sendAdviser) rotationOr(otherwise string) string {
 	}
 	step := "give the new one to both oncegate and the app, and restart them"
 	if a.config.FromInit {
-		step = health.ForSite(a.config, "run `oncegate init --apply`")
+		step = health.Site(a.config.Site).InText("run `oncegate init --apply`")
 	}
 	return "if you have changed the signing secret, " + step + "; otherwise " + otherwise
 }
@@ -115,7 +115,7 @@ func (p *program) printMarkDone(flags *sendFlags, route *config.Route, keys []st
 		if flags.path != "" {
 			options += " --config " + admin.ShellWord(flags.path)
 		}
-		options = p.siteOf(p.announced).inCommand(options)
+		options = p.siteOf(p.announced).InCommand(options)
 		if flags.envFile != "" {
 			options += " --env-file " + admin.ShellWord(flags.envFile)
 		}

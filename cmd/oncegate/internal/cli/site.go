@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"oncegate/admin/health"
 	"oncegate/config/configfile"
 	"oncegate/install/setup"
 )
@@ -102,13 +103,13 @@ func (p *program) noteSite() {
 
 // siteOf returns the name of the site to which a configuration file belongs. It returns "" if the
 // file belongs to none, or if the server has only one site.
-func (p *program) siteOf(file string) siteName {
+func (p *program) siteOf(file string) health.Site {
 	dir, _ := filepath.Abs(filepath.Dir(file)) // after an error, no site matches
 	i := slices.IndexFunc(p.sites, func(s setup.Site) bool { return s.ConfigDir == dir })
 	if file == "" || i < 0 || len(p.sites) == 1 {
 		return ""
 	}
-	return siteName(p.sites[i].Name)
+	return health.Site(p.sites[i].Name)
 }
 
 func siteNames(sites []setup.Site) string {

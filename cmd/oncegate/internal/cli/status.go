@@ -119,7 +119,7 @@ func (p *program) status(ctx context.Context, flags *statusFlags) error {
 	if s.Report == nil {
 		return err
 	}
-	p.siteOf(cmp.Or(flags.path, p.announced)).inStatus(&s)
+	s.addSite(p.siteOf(cmp.Or(flags.path, p.announced)))
 	if err := errors.Join(err, p.printStatus(&s, flags)); err != nil {
 		return err
 	}

@@ -36,7 +36,7 @@ decide, even with on_unknown: retry. See docs/guides/stores.md.`,
 				if err != nil {
 					return fmt.Errorf("could not hold all events; run this command again: %w", err)
 				}
-				list := p.siteOf(p.searched).inCommand("oncegate events list --cause restored")
+				list := p.siteOf(p.searched).InCommand("oncegate events list --cause restored")
 				_, err = fmt.Fprintf(p.stdout, "held %s; to list them, run: %s\n", count(held, "event"), list)
 				return err
 			})
