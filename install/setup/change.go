@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"github.com/rogpeppe/go-internal/diff"
+
+	"oncegate/internal/untrusted"
 )
 
 // A content describes a file or a symbolic link. The zero value means that the path does not
@@ -70,7 +72,7 @@ func put(path string, c content) error {
 		return err
 	}
 	if info, err := os.Lstat(path); err == nil {
-		uid, gid := ownerOf(info)
+		uid, gid := untrusted.OwnerOf(info)
 		if err := os.Lchown(next, uid, gid); err != nil {
 			return err
 		}

@@ -12,6 +12,7 @@ import (
 
 	"oncegate/config/configfile"
 	"oncegate/internal/sleep"
+	"oncegate/internal/untrusted"
 )
 
 const (
@@ -141,8 +142,8 @@ func unchanged(a, b fs.FileInfo) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
-	uidA, gidA := ownerOf(a)
-	uidB, gidB := ownerOf(b)
+	uidA, gidA := untrusted.OwnerOf(a)
+	uidB, gidB := untrusted.OwnerOf(b)
 	sameAccess := a.Mode() == b.Mode() && uidA == uidB && gidA == gidB
 	return os.SameFile(a, b) && sameAccess && a.ModTime().Equal(b.ModTime()) && a.Size() == b.Size()
 }
