@@ -10,22 +10,6 @@ import (
 	"oncegate/internal/strictyaml"
 )
 
-// findSetting returns the YAML node at a path of keys, or nil if there is none.
-func findSetting(node *yaml.Node, path ...string) *yaml.Node {
-	if node != nil && node.Kind == yaml.DocumentNode && len(node.Content) > 0 {
-		node = node.Content[0]
-	}
-	if node == nil || len(path) == 0 {
-		return node
-	}
-	for i := 0; node.Kind == yaml.MappingNode && i+1 < len(node.Content); i += 2 {
-		if node.Content[i].Value == path[0] {
-			return findSetting(node.Content[i+1], path[1:]...)
-		}
-	}
-	return nil
-}
-
 // setSetting returns the YAML text with the setting at a path of keys added or replaced. value
 // is YAML on one line. setSetting edits the text in place, because encoding the document again
 // would change the user's spacing and move comments.
@@ -35,7 +19,7 @@ func setSetting(text, value string, path ...string) (string, error) {
 		return "", errs
 	}
 	unsupported := fmt.Errorf("cannot change %s automatically; set it to %s yourself, then run `oncegate init --apply`", strings.Join(path, "."), value)
-	if node := findSetting(root, path...); node != nil {
+	if node := strictyaml.Find(root, path...); node != nil {
 		quote := map[yaml.Style]string{yaml.SingleQuotedStyle: `'`, yaml.DoubleQuotedStyle: `"`}[node.Style]
 		before, rest := splitAt(text, node)
 		after, ok := strings.CutPrefix(rest, quote+node.Value+quote)
@@ -44,7 +28,7 @@ func setSetting(text, value string, path ...string) (string, error) {
 		}
 		return before + value + after, nil
 	}
-	parent := findSetting(root, path[:len(path)-1]...)
+	parent := strictyaml.Find(root, path[:len(path)-1]...)
 	if parent == nil || parent.Kind != yaml.MappingNode || len(parent.Content) == 0 {
 		return "", unsupported
 	}

@@ -38,7 +38,7 @@ func (p *Plan) setMode(text string) (_ string, err error) {
 	}
 	paths := [][]string{{"mode"}}
 	for _, name := range strictyaml.Keys(root, "routes") {
-		if path := []string{"routes", name, "mode"}; findSetting(root, path...) != nil {
+		if path := []string{"routes", name, "mode"}; strictyaml.Find(root, path...) != nil {
 			paths = append(paths, path)
 		}
 	}
@@ -46,7 +46,7 @@ func (p *Plan) setMode(text string) (_ string, err error) {
 	p.Lowered = map[string]loweredMode{}
 	for _, path := range paths {
 		var current config.Mode
-		if node := findSetting(root, path...); node != nil {
+		if node := strictyaml.Find(root, path...); node != nil {
 			current = config.Mode(node.Value)
 		}
 		field, next := strings.Join(path, "."), current
@@ -83,7 +83,7 @@ func (p *Plan) willEnforce() bool {
 // topLevelMode returns the top-level mode of a configuration text that is known to be valid YAML.
 func topLevelMode(text string) config.Mode {
 	root, _ := strictyaml.Parse([]byte(text))
-	if node := findSetting(root, "mode"); node != nil {
+	if node := strictyaml.Find(root, "mode"); node != nil {
 		return config.Mode(node.Value)
 	}
 	return config.ModeEnforce

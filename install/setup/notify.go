@@ -82,7 +82,7 @@ func (p *Plan) setNotify(text string) (string, error) {
 	if p.given.Notify == "" {
 		return text, nil
 	}
-	if findSetting(root, "notify") == nil {
+	if strictyaml.Find(root, "notify") == nil {
 		return setSetting(text, p.notifyValue(), "notify")
 	}
 	for _, file := range p.notifyFiles() {

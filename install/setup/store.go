@@ -99,8 +99,8 @@ func (p *Plan) checkUndoneSettings(hasURL bool) error {
 		return errors.New("the site had a shared store before undo, and on SQLite its events could run again\nPass --store, or " + advice)
 	}
 	root, _ := strictyaml.Parse([]byte(text)) // invalid YAML has no settings
-	namespace := findSetting(root, "namespace")
-	if findSetting(root, "store", "schema") != nil || namespace != nil && namespace.Value != p.Name {
+	namespace := strictyaml.Find(root, "namespace")
+	if strictyaml.Find(root, "store", "schema") != nil || namespace != nil && namespace.Value != p.Name {
 		return errors.New("the site had its own namespace or store.schema before undo, and without that its events could run again\nTo keep it, " + advice)
 	}
 	return nil
@@ -123,10 +123,10 @@ func namesSharedStore(text string) bool {
 func storeURLIn(text string) (url string, path []string) {
 	root, _ := strictyaml.Parse([]byte(text)) // invalid YAML has no settings
 	path = []string{"store"}
-	if node := findSetting(root, "store"); node != nil && node.Kind == yaml.MappingNode {
+	if node := strictyaml.Find(root, "store"); node != nil && node.Kind == yaml.MappingNode {
 		path = append(path, "url")
 	}
-	if node := findSetting(root, path...); node != nil {
+	if node := strictyaml.Find(root, path...); node != nil {
 		url = node.Value
 	}
 	return url, path

@@ -107,16 +107,21 @@ func Line(root *yaml.Node, field string) int {
 	return line
 }
 
+// Find returns the node at a path of keys, or nil if there is none.
+func Find(n *yaml.Node, path ...string) *yaml.Node {
+	for _, step := range path {
+		if n == nil {
+			break
+		}
+		_, n = descend(n, step)
+	}
+	return n
+}
+
 // Keys returns the keys of the mapping at a field path in document order, or nil if there is
 // no such mapping.
 func Keys(root *yaml.Node, field string) []string {
-	n := root
-	for _, step := range steps(field) {
-		_, n = descend(n, step)
-		if n == nil {
-			return nil
-		}
-	}
+	n := Find(root, steps(field)...)
 	if n == nil || n.Kind != yaml.MappingNode {
 		return nil
 	}
