@@ -185,3 +185,33 @@ func TestCheckAcceptsNotifyAsAVariable(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckAddsUpTheRulesOfPolicies(t *testing.T) {
+	const (
+		fromProxy   = "from: [{podSelector: {matchLabels: {part: proxy}}}], "
+		fromMonitor = "from: [{podSelector: {matchLabels: {part: monitor}}}], "
+		app         = "ports: [{port: 8080}]"
+		sidecar     = "ports: [{port: 9179}]"
+	)
+	policy := func(rules ...string) string {
+		return policyYAML("{}", "ingress: [{"+strings.Join(rules, "}, {")+"}]")
+	}
+	for name, c := range map[string]struct {
+		policies string
+		healthy  bool
+	}{
+		"two policies":            {policy(fromProxy+app) + policy(fromProxy+sidecar), true},
+		"two rules":               {policy(fromProxy+app, fromProxy+sidecar), true},
+		"a rule for every sender": {policy(fromProxy+app, sidecar), true},
+		"an empty rule":           {policy(fromProxy+app) + policyYAML("{}", "ingress: [null]"), true},
+		"another sender":          {policy(fromProxy+app, fromMonitor+sidecar), false},
+		"fewer senders":           {policy(app, fromProxy+sidecar), false},
+		"a policy for other pods": {policy(app, fromMonitor+sidecar) + policyYAML("{matchLabels: {part: redis}}", "ingress: [{}]"), false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if _, err := check(routed+c.policies, Options{}); (err == nil) != c.healthy {
+				t.Errorf("got the error %v, want healthy = %v", err, c.healthy)
+			}
+		})
+	}
+}

@@ -3,6 +3,7 @@ package inject
 import (
 	"cmp"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -19,6 +20,7 @@ type policySpec struct {
 
 type policyRule struct {
 	Ports []policyPort
+	From  []any
 	To    []struct {
 		PodSelector       *labelSelector `yaml:"podSelector"`
 		NamespaceSelector *labelSelector `yaml:"namespaceSelector"`
@@ -103,6 +105,13 @@ func (e *editor) openPolicy(m, w *manifest) error {
 		}
 		if !rule.admits(w, admitted) || rule.admits(w, needed) {
 			return
+		}
+		if e.checking && direction == "ingress" { // the user may have admitted the port in another rule
+			sameSenders := func(r *policyRule) bool { return r == nil || len(r.From) == 0 || reflect.DeepEqual(r.From, rule.From) }
+			blocking, err := e.blockingPolicy(w, "Ingress", func(r *policyRule) bool { return sameSenders(r) && r.admits(w, needed) })
+			if blocking == nil && err == nil {
+				return
+			}
 		}
 		port := &yaml.Node{Kind: yaml.MappingNode, Style: yaml.FlowStyle}
 		setNumber(field(port, "port"), needed)
