@@ -215,3 +215,15 @@ func TestCheckAddsUpTheRulesOfPolicies(t *testing.T) {
 		})
 	}
 }
+
+func TestCheckRequiresTheAgentsKey(t *testing.T) {
+	p := webPod
+	p.config = editConfig("provider: stripe", "provider: stripe, agent: track")
+	_, err := check(p.String()+appService+hookService+hookIngress, Options{})
+	wantTexts(t, fmt.Sprint(err), "is required with the agent")
+
+	p.env = "{name: ONCEGATE_AGENT_KEY_FILE, value: /oncegate/key}"
+	if _, err := check(p.String()+appService+hookService+hookIngress, Options{}); err != nil {
+		t.Errorf("with the key, got the error %v", err)
+	}
+}

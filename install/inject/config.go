@@ -30,6 +30,9 @@ func SidecarOptions(file string) configfile.Options {
 func (e *editor) loadConfig(env []string) (*config.Config, error) {
 	o := &e.Options
 	options := SidecarOptions(o.File)
+	if e.checking { // the agent's key counts only if the sidecar's own variables name it
+		options.Env = append(options.Env, "ONCEGATE_AGENT_KEY_FILE=")
+	}
 	options.Env = append(options.Env, env...)
 	options.SecretsOptional = e.checking
 	options.Overlay = map[string]string{o.File: o.Config}
