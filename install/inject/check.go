@@ -43,6 +43,12 @@ func (e *editor) loadSidecar(w *manifest) (err error) {
 	if !w.hasSidecar() {
 		return errors.New("its pods need both the init container oncegate and the label oncegate: sidecar")
 	}
+	for _, mount := range w.sidecar().Mounts {
+		isClaim := slices.ContainsFunc(w.Spec.Claims, func(c struct{ Metadata metadata }) bool { return c.Metadata.Name == mount.Name })
+		if !isClaim && named(find(w.node, "spec", "template", "spec", "volumes"), mount.Name) == nil {
+			return fmt.Errorf("the sidecar mounts the volume %s, which the pod lacks; add oncegate's volumes to the pod's own list", mount.Name)
+		}
+	}
 	e.WholeSite = e.WholeSite || w.Spec.Template.Metadata.Annotations[podKind] == "whole-site"
 	if e.Config = cmp.Or(e.Config, e.configOf(w)); e.Config == "" {
 		return errors.New("the sidecar's configuration is not in the input; add it, or name the file with --config")

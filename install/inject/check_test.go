@@ -227,3 +227,18 @@ func TestCheckRequiresTheAgentsKey(t *testing.T) {
 		t.Errorf("with the key, got the error %v", err)
 	}
 }
+
+func TestCheckRequiresTheSidecarsVolumes(t *testing.T) {
+	in := strings.Replace(routed, "[{name: oncegate, ", "[{name: oncegate, volumeMounts: [{name: oncegate-config}, {name: state}], ", 1)
+	_, err := check(in, Options{})
+	wantTexts(t, fmt.Sprint(err), "the sidecar mounts the volume state")
+
+	for name, in := range map[string]string{
+		"a volume": strings.Replace(in, "volumes: [", "volumes: [{name: state, emptyDir: {}}, ", 1),
+		"a claim":  strings.NewReplacer("Deployment", "StatefulSet", "  template:", "  volumeClaimTemplates: [{metadata: {name: state}}]\n  template:").Replace(in),
+	} {
+		if _, err := check(in, Options{}); err != nil {
+			t.Errorf("with %s, got the error %v", name, err)
+		}
+	}
+}

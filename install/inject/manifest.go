@@ -23,6 +23,7 @@ type manifest struct {
 	// package cannot edit.
 	Spec struct {
 		Replicas *int
+		Claims   []struct{ Metadata metadata } `yaml:"volumeClaimTemplates"`
 		Template struct {
 			Metadata metadata
 			Spec     struct {
@@ -57,6 +58,7 @@ type container struct {
 	Name      string
 	Ports     []containerPort
 	Env       []variable
+	Mounts    []struct{ Name string } `yaml:"volumeMounts"`
 	Lifecycle struct {
 		PreStop map[string]any `yaml:"preStop"`
 	}
