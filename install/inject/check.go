@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Check reads YAML manifests that already have the sidecar. It returns an error if [Run] would
@@ -55,6 +56,9 @@ func (e *editor) loadSidecar(w *manifest) (err error) {
 	}
 	var env []string
 	for _, v := range w.sidecar().Env {
+		if d, _ := time.ParseDuration(v.Value); v.Name == "ONCEGATE_TERMINATION_GRACE_PERIOD" && d > w.gracePeriod() {
+			return fmt.Errorf("%s is %s, but the pod is killed after %s; raise terminationGracePeriodSeconds", v.Name, v.Value, w.gracePeriod())
+		}
 		if v.Value != "" && !strings.Contains(v.Value, "$(") { // Kubernetes expands $(NAME)
 			env = append(env, v.Name+"="+v.Value)
 		} else if v.Name == "ONCEGATE_NAMESPACE" { // required, but without effect on the routing

@@ -242,3 +242,24 @@ func TestCheckRequiresTheSidecarsVolumes(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckComparesTheGracePeriods(t *testing.T) {
+	for _, c := range []struct {
+		pod, sidecar string
+		healthy      bool
+	}{
+		{"null", "30s", true},
+		{"80", "80s", true},
+		{"80", "30s", true},
+		{"10", "30s", false},
+		{"null", "80s", false},
+	} {
+		in := routedWith(func(p *pod) {
+			p.env = "{name: ONCEGATE_DRAIN_TIMEOUT, value: 18s}, {name: ONCEGATE_TERMINATION_GRACE_PERIOD, value: " + c.sidecar + "}"
+		})
+		in = strings.Replace(in, "      volumes:", "      terminationGracePeriodSeconds: "+c.pod+"\n      volumes:", 1)
+		if _, err := check(in, Options{}); (err == nil) != c.healthy {
+			t.Errorf("with %s for the pod and %s for the sidecar, got the error %v, want healthy = %v", c.pod, c.sidecar, err, c.healthy)
+		}
+	}
+}
