@@ -161,7 +161,7 @@ func (p *program) printDecisions(pages iter.Seq2[[]admin.LogEntry, error]) error
 		fmt.Fprintf(p.stderr, "%s at %s: %s\n", e.Action, e.At.UTC().Format(lastSeenLayout), display.RetryEnding(e))
 	}
 	if len(unfinished) > 0 {
-		fmt.Fprintln(p.stderr, "to see what is left, run `oncegate events list --status unfinished`")
+		fmt.Fprintln(p.stderr, p.siteOf(p.searched).InText("to see what is left, run `oncegate events list --status unfinished`"))
 	}
 	return err
 }

@@ -114,6 +114,7 @@ func (p *program) printStoredRequest(r *admin.Request) error {
 
 func (p *program) printHistory(history *admin.History) error {
 	e := &history.Event
+	site := p.siteOf(p.searched)
 	if e.Status != admin.StatusAlias {
 		fmt.Fprintln(p.stdout, display.Runs(e))
 	}
@@ -143,7 +144,7 @@ func (p *program) printHistory(history *admin.History) error {
 		fmt.Fprintf(table, "  tag %s\t%s\n", printable(name), printable(value))
 	}
 	if e.Group != "" {
-		fmt.Fprintf(table, "  similar events\toncegate events list --group %s\n", e.Group)
+		fmt.Fprintf(table, "  similar events\t%s\n", site.InCommand("oncegate events list --group "+e.Group))
 	} else if e.LastError != "" {
 		fmt.Fprintf(table, "  last error\t%s\n", printable(e.LastError))
 	}
@@ -159,7 +160,7 @@ func (p *program) printHistory(history *admin.History) error {
 	if e.RequestStored {
 		fmt.Fprintln(table, "  request\tstored")
 	} else if history.MayShareRequest {
-		fmt.Fprintln(table, "  request\tno copy of its own;", printable(display.BatchAdvice(e.Scope, e.Status)))
+		fmt.Fprintln(table, "  request\tno copy of its own;", printable(site.InText(display.BatchAdvice(e.Scope, e.Status))))
 	}
 	for _, s := range history.Batch {
 		fmt.Fprintf(table, "  same batch\t%s: %s\n", orDash(printable(s.Key)), display.SiblingStatus(s))
