@@ -59,8 +59,8 @@ http {
 	return &NginxServer{
 		Process: NewProcess(Command{
 			Name: "nginx", Path: path, Args: []string{"-e", "stderr", "-p", dir, "-c", file}, Dir: dir, Unprivileged: true,
-			// SIGKILL would leave the worker processes running.
-			StopSignal: syscall.SIGQUIT, DeathSignal: syscall.SIGTERM,
+			// SIGKILL would leave the worker processes running, and SIGQUIT would wait for unused connections.
+			StopSignal: syscall.SIGTERM, DeathSignal: syscall.SIGTERM,
 			Ready: func() error { return pingTCP(addr) },
 		}),
 		Addr: addr, URL: "http://" + addr,
