@@ -52,7 +52,7 @@ func (c *checker) history(event string) {
 		e := a.Events[event]
 		// A request that got no response may have been lost on its way. A worker reports an attempt
 		// as its own run, even if it could not call the app.
-		most := received + e.Unanswered
+		most := received + e.Unanswered + c.unansweredBatches(event)
 		if c.Workers {
 			most = e.Attempt
 		}
@@ -65,4 +65,16 @@ func (c *checker) history(event string) {
 			c.violated(RepeatsListed, event, "gate %d lists the event, which had exactly %d runs", a.Gate, e.Runs)
 		}
 	}
+}
+
+// unansweredBatches returns how many whole batches of the event's group had a done event, and got
+// no response. They are not attempts of the done event, so its claim does not count them.
+func (c *checker) unansweredBatches(event string) (n int) {
+	for _, l := range c.Log {
+		sameGroup := numberOf(l.Event)/groupSize == numberOf(event)/groupSize
+		if sameGroup && l.Repeats > 0 && (l.Error == "broken" || l.Error == "timeout") {
+			n++
+		}
+	}
+	return n
 }

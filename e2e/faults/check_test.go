@@ -53,10 +53,21 @@ func histories(e string) map[string]checkCase {
 		a := Account{Events: map[string]admin.Event{e: event}, Repeats: map[string]bool{e: repeat}}
 		return Record{Policy: Retry, Runs: []*Run{one, two}, Faults: broken, Deliveries: answered, Accounts: []Account{a}}
 	}
+	afterBatch := func(runs int, line LogLine) Record {
+		r := account(admin.Event{Runs: runs, RunsAtLeast: true}, true)
+		r.Log = []LogLine{announced(e, "expired"), line}
+		return r
+	}
+	lostBatch := LogLine{Event: e, Repeats: 1, Error: "broken"}
 	return map[string]checkCase{
 		"a lower bound of the runs":  {account(admin.Event{Runs: 1, RunsAtLeast: true}, true), nil},
 		"too few runs are reported":  {account(admin.Event{Runs: 1}, true), []Invariant{RunsReported}},
 		"too many runs are reported": {account(admin.Event{Runs: 3, RunsAtLeast: true}, true), []Invariant{RunsReported}},
+		"a lost batch is one run":    {afterBatch(3, lostBatch), nil},
+		"a lost batch is two runs":   {afterBatch(4, lostBatch), []Invariant{RunsReported}},
+		"a refused batch is a run":   {afterBatch(3, LogLine{Event: e, Repeats: 1, Error: "refused"}), []Invariant{RunsReported}},
+		"a split batch is a run":     {afterBatch(3, LogLine{Event: e, Error: "broken"}), []Invariant{RunsReported}},
+		"another batch is a run":     {afterBatch(3, LogLine{Event: "evt_999", Repeats: 1, Error: "broken"}), []Invariant{RunsReported}},
 		"a repeat is hidden":         {account(admin.Event{Runs: 2}, false), []Invariant{RepeatsListed}},
 		"all is well":                {Record{Runs: []*Run{one}, Deliveries: []*Delivery{okDelivery(one, "fresh", 200), okDelivery(one, "replay", 300)}}, nil},
 		"a second run with a reason": {Record{

@@ -26,6 +26,8 @@ type LogLine struct {
 	// Error and Micros are the error class and the duration of a delivery.
 	Error  string
 	Micros int64 `json:"total_us"`
+	// Repeats is the number of done events in a whole batch. Event is the batch's first event.
+	Repeats int
 }
 
 // collectLogs collects the replicas' log lines about attempts until ctx is done, and returns
