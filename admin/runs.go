@@ -35,6 +35,7 @@ func (r run) unclaimedEffect() bool { return !r.claimed() && r.result.MayHaveEff
 
 // runsOf returns the runs among an event's entries. routes are those of the event's scope.
 func runsOf(entries []deliverylog.Entry, routes []*config.Route) (runs []run) {
+	entries = oncePerAttempt(entries)
 	for i := range entries {
 		r := run{Entry: &entries[i], result: entries[i].Run}
 		if r.result == "" {
@@ -45,6 +46,36 @@ func runsOf(entries []deliverylog.Entry, routes []*config.Route) (runs []run) {
 		}
 	}
 	return runs
+}
+
+// oncePerAttempt returns entries with only one report for each attempt of a worker: its success, or
+// else its last report. An attempt has several if the worker settles it after a disconnect, after
+// its app limit, or on two replicas.
+func oncePerAttempt(entries []deliverylog.Entry) []deliverylog.Entry {
+	if !slices.ContainsFunc(entries, func(e deliverylog.Entry) bool { return e.Owner != "" }) {
+		return entries
+	}
+	type attempt struct {
+		owner  string
+		number int
+	}
+	final := map[attempt]int{} // indexes into entries
+	for i := range entries {
+		a := attempt{entries[i].Owner, entries[i].Attempt}
+		if j, ok := final[a]; !ok || entries[j].Run != outcome.RunSucceeded {
+			final[a] = i
+		}
+	}
+	var kept []deliverylog.Entry
+	for i, e := range entries {
+		if e.Owner == "" {
+			kept = append(kept, e)
+		} else if final[attempt{e.Owner, e.Attempt}] == i {
+			e.Count = 1
+			kept = append(kept, e)
+		}
+	}
+	return kept
 }
 
 // inferRun returns the Run of an entry that has none in its details, because they cannot be
@@ -239,6 +270,7 @@ func markLowerBounds(events []Event) {
 // countDeliveries sets e.Deliveries. The claim counts the deliveries that changed it. The log
 // counts all that it has not lost.
 func (e *Event) countDeliveries(entries []deliverylog.Entry) {
+	entries = oncePerAttempt(entries)
 	logged, retries := 0, 0
 	for i := range entries {
 		switch entry := &entries[i]; {

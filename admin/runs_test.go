@@ -171,6 +171,42 @@ func TestRunsAndRepeats(t *testing.T) {
 	}
 }
 
+func TestAttemptThatAWorkerReportsTwiceIsOneRun(t *testing.T) {
+	const succeeded, unknown, noEffect = outcome.RunSucceeded, outcome.RunUnknown, outcome.RunNoEffect
+	by := func(owner string) func(*entry) { return func(e *entry) { e.Owner = owner } }
+	ann, bob, twice := by("ann"), by("bob"), func(e *entry) { e.Count = 2 }
+	for name, c := range map[string]struct {
+		attempts int
+		entries  []entry
+		runs     int
+		repeated bool
+	}{
+		"settled on two replicas":      {1, []entry{attempt(1, succeeded, ann), attempt(1, succeeded, ann)}, 1, false},
+		"settled after a disconnect":   {1, []entry{attempt(1, unknown, ann), attempt(1, succeeded, ann)}, 1, false},
+		"settled after two of them":    {1, []entry{attempt(1, unknown, ann, twice), attempt(1, succeeded, ann)}, 1, false},
+		"a disconnect after a success": {1, []entry{attempt(1, succeeded, ann), attempt(1, unknown, ann)}, 1, false},
+		"released after a disconnect":  {2, []entry{attempt(1, unknown, ann), attempt(1, noEffect, ann), attempt(2, succeeded, bob, secondRun)}, 2, false},
+		"never settled":                {2, []entry{attempt(1, unknown, ann, twice), attempt(2, succeeded, bob, secondRun)}, 2, true},
+		"settled after a second run":   {2, []entry{attempt(1, unknown, ann), attempt(2, succeeded, bob, secondRun), attempt(1, succeeded, ann)}, 2, true},
+		"two attempts with one token":  {2, []entry{attempt(1, unknown, ann), attempt(2, succeeded, ann, secondRun)}, 2, true},
+		"an earlier claim expired":     {1, []entry{attempt(1, succeeded, ann), attempt(1, succeeded, bob)}, 2, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			svc, _, put := newService(t)
+			put("stripe", "evt_1", lock.StateDone, claimed(lock.CauseResponded, c.attempts, 0))
+			logHistory(t, svc, "evt_1", 0, c.entries...)
+			e := show(t, svc, "evt_1")
+			if e.Runs != c.runs || e.Deliveries != c.runs || e.LastRun != succeeded {
+				t.Errorf("%d runs of %d deliveries, the last one %s; want %d of each, and a success", e.Runs, e.Deliveries, e.LastRun, c.runs)
+			}
+			listed := len(keys(find(t, svc, admin.Query{MayHaveEffect: admin.EffectTwice, Limit: 9}))) > 0
+			if e.MayHaveEffectTwice != c.repeated || listed != c.repeated {
+				t.Errorf("MayHaveEffectTwice = %t and listed = %t, want %t", e.MayHaveEffectTwice, listed, c.repeated)
+			}
+		})
+	}
+}
+
 func TestRetryThatIsNotLoggedRepeatsOnlyAnEarlierEffect(t *testing.T) {
 	for state, cause := range map[lock.State]lock.Cause{lock.StateRunning: "", lock.StateUnknown: lock.CauseExpired} {
 		for name, c := range map[string]struct {

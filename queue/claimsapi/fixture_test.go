@@ -62,8 +62,9 @@ type fixture struct {
 	store     *memstore.Store
 	storeDown atomic.Bool // simulates a store outage
 
-	mu      sync.Mutex // guards results
+	mu      sync.Mutex // guards the fields below
 	results []outcome.Result
+	runs    []outcome.Report // the reports about attempts
 }
 
 func newFixture(t testing.TB, text string) *fixture {
@@ -102,6 +103,9 @@ func (f *fixture) flakyReplica(plan func(storetest.Call) storetest.Fault) *repli
 			f.mu.Lock()
 			defer f.mu.Unlock()
 			f.results = append(f.results, report.Result)
+			if report.Attempt > 0 {
+				f.runs = append(f.runs, *report)
+			}
 		},
 	})
 	go r.Serve(r)

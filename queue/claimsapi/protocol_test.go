@@ -295,6 +295,39 @@ func TestConnectionKeepsTheClaim(t *testing.T) {
 	})
 }
 
+func TestReportsOfOneAttemptHaveTheSameOwner(t *testing.T) {
+	for name, interrupt := range map[string]func(client, wire.Reply, *replica){
+		"after a disconnect":  func(c client, _ wire.Reply, _ *replica) { c.Close() },
+		"after the app limit": func(client, wire.Reply, *replica) { time.Sleep(6 * time.Minute) },
+		"on two replicas": func(c client, run wire.Reply, r *replica) {
+			r.dead.Store(true)
+			c.settle(run, wire.OutcomeDone, wire.Pending)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T, f *fixture) {
+				first := f.replica()
+				a, b := first.client(), f.replica().client()
+				run := a.begin(job("jobs", wire.ByConnection), wire.Run)
+				interrupt(a, run, first)
+				synctest.Wait()
+				b.settle(run, wire.OutcomeDone, wire.Saved)
+				b.settle(b.begin(job("pay", ""), wire.Run), wire.OutcomeDone, wire.Saved)
+
+				f.mu.Lock()
+				defer f.mu.Unlock()
+				var owners []lock.Owner
+				for _, report := range f.runs {
+					owners = append(owners, report.Owner)
+				}
+				if len(owners) != 3 || owners[0] != owners[1] || owners[1] == owners[2] {
+					t.Errorf("the reports have the owners %x, want one twice and then another", owners)
+				}
+			})
+		})
+	}
+}
+
 func TestHoldEndsWhenItIsSettledElsewhere(t *testing.T) {
 	bubble(t, func(t *testing.T, f *fixture) {
 		a, b := f.replica().client(), f.replica().client()
