@@ -48,34 +48,35 @@ func runsOf(entries []deliverylog.Entry, routes []*config.Route) (runs []run) {
 	return runs
 }
 
-// oncePerAttempt returns entries with only one report for each attempt of a worker: its success, or
-// else its last report. An attempt has several if the worker settles it after a disconnect, after
-// its app limit, or on two replicas.
+// oncePerAttempt returns entries with only one report for each attempt of a worker. An attempt has
+// several if the worker continues after a disconnect or its app limit, or settles on two replicas.
+// The last report replaces the earlier ones, but nothing replaces a success.
 func oncePerAttempt(entries []deliverylog.Entry) []deliverylog.Entry {
-	if !slices.ContainsFunc(entries, func(e deliverylog.Entry) bool { return e.Owner != "" }) {
+	if !slices.ContainsFunc(entries, func(e deliverylog.Entry) bool { return e.Token != lock.Token{} }) {
 		return entries
 	}
 	type attempt struct {
-		owner  string
+		owner  lock.Owner
 		number int
 	}
-	final := map[attempt]int{} // indexes into entries
+	entries = slices.Clone(entries)
+	latest := map[attempt]*deliverylog.Entry{}
 	for i := range entries {
-		a := attempt{entries[i].Owner, entries[i].Attempt}
-		if j, ok := final[a]; !ok || entries[j].Run != outcome.RunSucceeded {
-			final[a] = i
+		e := &entries[i]
+		if e.Token == (lock.Token{}) {
+			continue
 		}
-	}
-	var kept []deliverylog.Entry
-	for i, e := range entries {
-		if e.Owner == "" {
-			kept = append(kept, e)
-		} else if final[attempt{e.Owner, e.Attempt}] == i {
-			e.Count = 1
-			kept = append(kept, e)
+		a := attempt{e.Token.Owner(), e.Attempt}
+		// A worker that begins again after a disconnect gets a new token for the same attempt.
+		if earlier := latest[a]; earlier != nil && (earlier.Token == e.Token || earlier.Error == string(outcome.ErrorBroken)) {
+			e.Count, earlier.Count = 0, 0
+			if earlier.Run == outcome.RunSucceeded {
+				e = earlier
+			}
 		}
+		e.Count, latest[a] = 1, e
 	}
-	return kept
+	return slices.DeleteFunc(entries, func(e deliverylog.Entry) bool { return e.Count == 0 })
 }
 
 // inferRun returns the Run of an entry that has none in its details, because they cannot be

@@ -173,23 +173,27 @@ func TestRunsAndRepeats(t *testing.T) {
 
 func TestAttemptThatAWorkerReportsTwiceIsOneRun(t *testing.T) {
 	const succeeded, unknown, noEffect = outcome.RunSucceeded, outcome.RunUnknown, outcome.RunNoEffect
-	by := func(owner string) func(*entry) { return func(e *entry) { e.Owner = owner } }
-	ann, bob, twice := by("ann"), by("bob"), func(e *entry) { e.Count = 2 }
+	by := func(token lock.Token) func(*entry) { return func(e *entry) { e.Token = token } }
+	ann, annAgain, bob := by(lock.Token{0: 1, 15: 1}), by(lock.Token{0: 1, 15: 2}), by(lock.Token{0: 2, 15: 1})
+	twice := func(e *entry) { e.Count = 2 }
+	broken := func(e *entry) { e.Error = string(outcome.ErrorBroken) }
 	for name, c := range map[string]struct {
 		attempts int
 		entries  []entry
 		runs     int
 		repeated bool
 	}{
-		"settled on two replicas":      {1, []entry{attempt(1, succeeded, ann), attempt(1, succeeded, ann)}, 1, false},
-		"settled after a disconnect":   {1, []entry{attempt(1, unknown, ann), attempt(1, succeeded, ann)}, 1, false},
-		"settled after two of them":    {1, []entry{attempt(1, unknown, ann, twice), attempt(1, succeeded, ann)}, 1, false},
-		"a disconnect after a success": {1, []entry{attempt(1, succeeded, ann), attempt(1, unknown, ann)}, 1, false},
-		"released after a disconnect":  {2, []entry{attempt(1, unknown, ann), attempt(1, noEffect, ann), attempt(2, succeeded, bob, secondRun)}, 2, false},
-		"never settled":                {2, []entry{attempt(1, unknown, ann, twice), attempt(2, succeeded, bob, secondRun)}, 2, true},
-		"settled after a second run":   {2, []entry{attempt(1, unknown, ann), attempt(2, succeeded, bob, secondRun), attempt(1, succeeded, ann)}, 2, true},
-		"two attempts with one token":  {2, []entry{attempt(1, unknown, ann), attempt(2, succeeded, ann, secondRun)}, 2, true},
-		"an earlier claim expired":     {1, []entry{attempt(1, succeeded, ann), attempt(1, succeeded, bob)}, 2, true},
+		"settled on two replicas":        {1, []entry{attempt(1, succeeded, ann), attempt(1, succeeded, ann)}, 1, false},
+		"settled after a disconnect":     {1, []entry{attempt(1, unknown, ann), attempt(1, succeeded, ann)}, 1, false},
+		"settled after two of them":      {1, []entry{attempt(1, unknown, ann, twice), attempt(1, succeeded, ann)}, 1, false},
+		"a disconnect after a success":   {1, []entry{attempt(1, succeeded, ann), attempt(1, unknown, ann)}, 1, false},
+		"released after a disconnect":    {2, []entry{attempt(1, unknown, ann), attempt(1, noEffect, ann), attempt(2, succeeded, bob, secondRun)}, 2, false},
+		"never settled":                  {2, []entry{attempt(1, unknown, ann, twice), attempt(2, succeeded, bob, secondRun)}, 2, true},
+		"settled after a second run":     {2, []entry{attempt(1, unknown, ann), attempt(2, succeeded, bob, secondRun), attempt(1, succeeded, ann)}, 2, true},
+		"begun again after a disconnect": {1, []entry{attempt(1, unknown, ann, broken), attempt(1, succeeded, annAgain)}, 1, false},
+		"two attempts with one owner":    {2, []entry{attempt(1, unknown, ann, broken), attempt(2, succeeded, annAgain, secondRun)}, 2, true},
+		"two claims with one owner":      {1, []entry{attempt(1, succeeded, ann), attempt(1, succeeded, annAgain)}, 2, true},
+		"an earlier claim expired":       {1, []entry{attempt(1, succeeded, ann), attempt(1, succeeded, bob)}, 2, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			svc, _, put := newService(t)

@@ -203,7 +203,7 @@ func (g *generator) schema(t reflect.Type) object {
 		return object{"type": "string", "format": "date-time"}
 	case time.Duration:
 		return object{"type": "string"}
-	case lock.Digest, lock.Version:
+	case lock.Digest, lock.Token, lock.Version:
 		return object{"type": "string", "pattern": fmt.Sprintf("^[0-9a-f]{%d}$", 2*t.Len())}
 	case []byte:
 		return object{"type": "string", "contentEncoding": "base64"}

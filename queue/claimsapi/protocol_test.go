@@ -295,7 +295,7 @@ func TestConnectionKeepsTheClaim(t *testing.T) {
 	})
 }
 
-func TestReportsOfOneAttemptHaveTheSameOwner(t *testing.T) {
+func TestReportsOfOneAttemptHaveTheSameToken(t *testing.T) {
 	for name, interrupt := range map[string]func(client, wire.Reply, *replica){
 		"after a disconnect":  func(c client, _ wire.Reply, _ *replica) { c.Close() },
 		"after the app limit": func(client, wire.Reply, *replica) { time.Sleep(6 * time.Minute) },
@@ -316,12 +316,12 @@ func TestReportsOfOneAttemptHaveTheSameOwner(t *testing.T) {
 
 				f.mu.Lock()
 				defer f.mu.Unlock()
-				var owners []lock.Owner
+				var tokens []lock.Token
 				for _, report := range f.runs {
-					owners = append(owners, report.Owner)
+					tokens = append(tokens, report.Token)
 				}
-				if len(owners) != 3 || owners[0] != owners[1] || owners[1] == owners[2] {
-					t.Errorf("the reports have the owners %x, want one twice and then another", owners)
+				if len(tokens) != 3 || tokens[0] != tokens[1] || tokens[1] == tokens[2] {
+					t.Errorf("the reports have the tokens %x, want one twice and then another", tokens)
 				}
 			})
 		})
