@@ -10,7 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"oncegate/config/configfile"
 	"oncegate/internal/sleep"
 	"oncegate/internal/untrusted"
 )
@@ -33,10 +32,6 @@ type Follower struct {
 	// RunDir contains the Follower's status file, and the runtime folder of oncegate's service.
 	RunDir string
 	Log    *slog.Logger
-
-	// dropped contains the secrets that oncegate has most recently stopped accepting, newest first. A
-	// rollback can return to a release whose cached configuration has one, without changing .env.
-	dropped configfile.FollowedSecrets
 }
 
 // serviceDir returns the runtime folder of oncegate's service, which that service owns.
@@ -101,7 +96,7 @@ func (f *Follower) followOnce(ctx context.Context, settled func() bool) error {
 	p := &Plan{host: f.Host, record: r}
 	p.host.Nginx = r.Nginx
 	before := p.acceptedSecrets()
-	after, failure := p.nextSecrets(ctx, before, f.dropped)
+	after, failure := p.nextSecrets(ctx, before)
 	if !settled() {
 		return errUnsettled
 	}
@@ -114,19 +109,7 @@ func (f *Follower) followOnce(ctx context.Context, settled func() bool) error {
 			f.Log.Info("the app's secret has changed", "variable", variableIn(name), "accepted_values", len(secrets))
 		}
 	}
-	f.rememberDropped(before, after)
 	return errors.Join(failure, publishAccepted(f.serviceDir(), after, p.isAsCopied(before) && p.isAsCopied(after)))
-}
-
-// rememberDropped updates f.dropped after the accepted secrets have changed from before to after.
-func (f *Follower) rememberDropped(before, after configfile.FollowedSecrets) {
-	dropped := configfile.FollowedSecrets{}
-	for name, secrets := range before {
-		isAccepted := func(secret string) bool { return slices.Contains(after[name], secret) }
-		gone := slices.DeleteFunc(slices.Concat(secrets, f.dropped[name]), isAccepted)
-		dropped[name] = gone[:min(len(gone), maxAccepted)]
-	}
-	f.dropped = dropped
 }
 
 // statAll describes each file, following links. The entry of a missing file is nil.

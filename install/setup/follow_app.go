@@ -30,7 +30,7 @@ const (
 // nextSecrets returns the secrets that oncegate should accept, given the app's files and the ones that
 // it accepts now. One of the formerSecrets returns if the app's cached configuration has it. After an
 // error, the secrets that it concerns are unchanged.
-func (p *Plan) nextSecrets(ctx context.Context, accepted, dropped configfile.FollowedSecrets) (configfile.FollowedSecrets, error) {
+func (p *Plan) nextSecrets(ctx context.Context, accepted configfile.FollowedSecrets) (configfile.FollowedSecrets, error) {
 	ctx, cancel := context.WithTimeout(ctx, appReadTimeout)
 	defer cancel()
 	if err := p.planEnv(); err != nil {
@@ -48,7 +48,7 @@ func (p *Plan) nextSecrets(ctx context.Context, accepted, dropped configfile.Fol
 	for _, name := range slices.Sorted(maps.Keys(accepted)) {
 		value, err := p.valueToFollow(name, accepted)
 		errs = append(errs, err)
-		former := p.formerSecrets(name, accepted, dropped)
+		former := p.formerSecrets(name, accepted)
 		isSettled := slices.Equal(accepted[name], []string{value}) && len(former) == 0
 		if value == "" || isSettled {
 			continue
@@ -70,14 +70,14 @@ func (p *Plan) nextSecrets(ctx context.Context, accepted, dropped configfile.Fol
 	return next, errors.Join(append(errs, cacheErr)...)
 }
 
-// formerSecrets returns the named file's dropped secrets and the one that init copied, which is known
-// even after a restart. It omits those that any file has now, because they may be another endpoint's.
-func (p *Plan) formerSecrets(name string, accepted, dropped configfile.FollowedSecrets) (former []string) {
+// formerSecrets returns the named file's dropped secrets and the one that init copied. It omits
+// those that any file has now, because they may be another endpoint's.
+func (p *Plan) formerSecrets(name string, accepted configfile.FollowedSecrets) (former []string) {
 	if p.env[variableIn(name)] != "" {
 		return nil // oncegate's own env file overrides the app
 	}
 	inUse := slices.Concat(slices.Collect(maps.Values(accepted))...)
-	for _, secret := range slices.Concat(dropped[name], []string{p.copiedValue(name)}) {
+	for _, secret := range slices.Concat(p.droppedSecrets()[name], []string{p.copiedValue(name)}) {
 		if secret != "" && !slices.Contains(inUse, secret) && !slices.Contains(former, secret) {
 			former = append(former, secret)
 		}

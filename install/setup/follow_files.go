@@ -17,6 +17,8 @@ import (
 
 func (h Host) followedFile() string { return filepath.Join(h.ConfigDir, configfile.FollowedFile) }
 
+func (h Host) droppedFile() string { return filepath.Join(h.ConfigDir, "dropped"+secretExt) }
+
 // copiedFromApp returns the paths of the secrets that init has copied from the app's .env.
 func (r record) copiedFromApp() (files []string) {
 	for _, file := range slices.Sorted(maps.Keys(r.Files)) {
@@ -81,8 +83,35 @@ func encodeSecrets(secrets configfile.FollowedSecrets) string {
 	return string(text)
 }
 
+// droppedSecrets returns the secrets that oncegate has most recently stopped accepting, newest first. A
+// rollback can return to a release whose cached configuration has one, without changing .env.
+func (p *Plan) droppedSecrets() configfile.FollowedSecrets {
+	dropped := configfile.FollowedSecrets{}
+	_ = json.Unmarshal([]byte(readSecret(p.host.droppedFile())), &dropped) // the first rotation creates the file
+	return dropped
+}
+
+// saveDropped adds the secrets that are accepted now, but are not in next, to the droppedSecrets.
+func (p *Plan) saveDropped(next configfile.FollowedSecrets) error {
+	dropped := p.droppedSecrets()
+	before := encodeSecrets(dropped)
+	for name, secrets := range p.acceptedSecrets() {
+		stays := func(secret string) bool { return slices.Contains(next[name], secret) }
+		if gone := slices.DeleteFunc(slices.Concat(secrets, dropped[name]), stays); len(gone) > 0 {
+			dropped[name] = gone[:min(len(gone), maxAccepted)]
+		}
+	}
+	if after := encodeSecrets(dropped); after != before {
+		return put(p.host.droppedFile(), content{Text: after, Mode: 0o400})
+	}
+	return nil
+}
+
 // saveAccepted makes oncegate's commands, and the service after a restart, accept these secrets.
 func (p *Plan) saveAccepted(accepted configfile.FollowedSecrets) error {
+	if err := p.saveDropped(accepted); err != nil {
+		return err
+	}
 	several := configfile.FollowedSecrets{}
 	for name, secrets := range accepted {
 		file := filepath.Join(p.host.ConfigDir, name)

@@ -22,7 +22,7 @@ func (p *Plan) writeChanges(ctx context.Context, all changes) error {
 	}
 	if r, _, err := p.host.readRecord(); err == nil && r.copiedFromApp() != nil {
 		earlier := &Plan{host: p.host, record: r}
-		next, _ := earlier.nextSecrets(ctx, earlier.acceptedSecrets(), nil) // init handles the changes that are refused
+		next, _ := earlier.nextSecrets(ctx, earlier.acceptedSecrets()) // init handles the changes that are refused
 		if err := earlier.saveAccepted(next); err != nil {
 			return err
 		}

@@ -169,6 +169,32 @@ func TestCopiedSecretReturnsAfterTheFollowerHasRestarted(t *testing.T) {
 	f.wantAccepted(t, firstSecret, secondSecret)
 }
 
+// While a wrong secret is deployed, status advises running init, which also restarts the Follower.
+func TestOldSecretReturnsAfterInitHasCopiedTheWrongOne(t *testing.T) {
+	f := newFollowFixture(t, stripeEnv(firstSecret))
+	f.cache(t, secondSecret)
+	must(t, f.follow(t, stripeEnv(secondSecret)))
+	f.apply(t, "current", Options{})
+
+	f = withFollower(t, f.fixture)
+	f.cache(t, firstSecret)
+	must(t, f.followOnce(t))
+	f.wantAccepted(t, firstSecret, secondSecret)
+}
+
+// This test follows the steps for a leaked secret in docs/guides/keys-and-secrets.md.
+func TestLeakedSecretDoesNotReturnAfterItsFileIsDeleted(t *testing.T) {
+	f := newFollowFixture(t, stripeEnv(firstSecret))
+	f.cache(t, secondSecret)
+	must(t, f.follow(t, stripeEnv(secondSecret)))
+	f.apply(t, "current", Options{})
+	must(t, os.Remove(f.droppedFile()))
+
+	f.cache(t, firstSecret)
+	must(t, f.followOnce(t))
+	f.wantAccepted(t, secondSecret)
+}
+
 func TestOldSecretDoesNotReturnIfOncegatesOwnFileOverridesTheApp(t *testing.T) {
 	f := newFollowFixture(t, stripeEnv(firstSecret))
 	must(t, f.follow(t, stripeEnv(secondSecret)))

@@ -74,7 +74,7 @@ func (h Host) Undo(ctx context.Context, force bool) (diff string, err error) {
 	if err := h.deactivate(ctx, r); err != nil {
 		return "", err // keep the record so that undo can be run again
 	}
-	if err := os.RemoveAll(h.followedFile()); err != nil {
+	if err := errors.Join(os.RemoveAll(h.followedFile()), os.RemoveAll(h.droppedFile())); err != nil {
 		return "", err
 	}
 	if r.hasAgent() {
