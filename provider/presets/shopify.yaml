@@ -71,6 +71,7 @@ notes:
   - "The ID header is not signed, so a captured body can be resent under a new ID. Do not use the body as secondary_key: topics such as orders/create and orders/paid can have the same body, and the second would be lost."
   - Deliveries from two subscriptions run once if their shop, topic, event ID, subscription name and body are equal. If both must run, give them different names or paths.
   - Refunds, fulfillments, transactions and edits lack the order's number, so their tag order is its ID. The tag order_id finds all events of an order.
+  - oncegate does not verify Shopify's second signature, in Signature and Signature-Input. That expires after 5 minutes, and a stored request is then sent without it, so your app must also accept the HMAC alone.
   - Shopify may sign with the old client secret for up to an hour after a change, so configure both.
 
 sample:
