@@ -9,9 +9,17 @@ import (
 	"oncegate/delivery"
 )
 
+const (
+	// minEchoedToken is the length from which a token in a body cannot be a word of the event.
+	minEchoedToken = 24
+	// maxEchoingBody is the largest body, in bytes, that is searched for a token. A changed body is
+	// stored twice, so a larger one might not fit in the store.
+	maxEchoingBody = 1 << 20
+)
+
 // WithoutTokens returns a copy of d without the tokens and passwords that match v's secrets, which
-// signing can supply again. Unlike Redact, it leaves the rest of the target and body unchanged,
-// because a weak token may also be a word in the event.
+// signing can supply again. Unlike Redact, it leaves the rest of the target unchanged, and a short
+// token elsewhere in the body, because that may also be a word in the event.
 func (v *Verifier) WithoutTokens(d *delivery.Delivery) *delivery.Delivery {
 	if v == nil {
 		return d
@@ -29,7 +37,23 @@ func (v *Verifier) WithoutTokens(d *delivery.Delivery) *delivery.Delivery {
 			s.put(&rest, "")
 		}
 	}
+	rest.Body = v.withoutEchoedTokens(rest.Body)
 	return &rest
+}
+
+// withoutEchoedTokens removes v's long tokens from body. Viva and Adobe Sign repeat the URL in each
+// event, and Xendit its header.
+func (v *Verifier) withoutEchoedTokens(body []byte) []byte {
+	if len(body) > maxEchoingBody {
+		return body
+	}
+	rest := &delivery.Delivery{Body: body}
+	for _, text := range v.plaintextSecrets() {
+		if len(text) >= minEchoedToken {
+			erase(rest, text)
+		}
+	}
+	return rest.Body
 }
 
 // BlankHeaders returns the headers of d that contain one of v's secrets, without that secret. What
