@@ -125,6 +125,13 @@ handler('remembers a value with tags', function () use ($redis) {
     ->given(fn () => $redis()->forever('tag:prices:key', 'prices')) // Laravel 8 would choose a random ID.
     ->when(STEP_THROWS, HEALS, transaction: HELD);
 
+handler('reads several values with tags', function () use ($redis) {
+    see($redis()->tags('prices')->many(['price', 'tax']));
+    riskyStep();
+})
+    ->given(fn () => $redis()->forever('tag:prices:key', 'prices'))
+    ->when(STEP_THROWS, HEALS);
+
 handler('reads an expired entry', function () {
     see(Cache::get('price'));
     riskyStep();
