@@ -8,6 +8,7 @@ use Illuminate\Contracts\Queue\Job;
 use Illuminate\Queue\CallQueuedHandler;
 use Illuminate\Queue\Worker as LaravelWorker;
 use Illuminate\Queue\WorkerOptions;
+use Oncegate\Agent\Run;
 use Throwable;
 
 /** Extends Laravel's worker so that waiting for a claim does not count towards a job's tries. */
@@ -103,6 +104,9 @@ final class Worker extends LaravelWorker
 
     protected function markJobAsFailedIfWillExceedMaxAttempts($connectionName, $job, $maxTries, Throwable $e)
     {
+        if (self::mayCatchTimeout($job)) {
+            return;
+        }
         // If the job timed out, its transaction is still open. Roll it back first, or Laravel's record of the
         // failure would be written inside that transaction and lost.
         JobRun::abort($e);
@@ -123,6 +127,23 @@ final class Worker extends LaravelWorker
         if ($job->retryUntil() || ($exhausted && $job->attempts() - Counts::of($job, Counts::WAITS) >= $tries)) {
             parent::markJobAsFailedIfWillExceedMaxAttempts($connectionName, $job, $maxTries, $e);
         }
+    }
+
+    protected function markJobAsFailedIfWillExceedMaxExceptions($connectionName, $job, Throwable $e)
+    {
+        // Laravel counts exceptions in the cache, which the agent would take for the running job's work.
+        if (!self::mayCatchTimeout($job)) {
+            parent::markJobAsFailedIfWillExceedMaxExceptions($connectionName, $job, $e);
+        }
+    }
+
+    /**
+     * Reports whether Laravel is about to throw a timeout into a job under the agent, which it can do since 13.33. The
+     * run must then go on. If the job does not catch the exception, Laravel handles it like any other.
+     */
+    private static function mayCatchTimeout(Job $job): bool
+    {
+        return !(self::$killOnTimeout ?? true) && Run::current() !== null && !$job->shouldFailOnTimeout();
     }
 
     /**
