@@ -25,20 +25,6 @@ func listHosts(replicas []fleet.Replica) string {
 	return display.Shortened(strings.Join(hostsOf(replicas), ", "), 80)
 }
 
-// current returns the running replicas. It omits those that have restarted after a crash, which
-// still count as running for a while.
-func (f *Facts) current() []fleet.Replica {
-	latestStart := map[string]time.Time{}
-	for i := range f.Replicas {
-		if r := &f.Replicas[i]; r.Started.After(latestStart[r.Host]) {
-			latestStart[r.Host] = r.Started
-		}
-	}
-	return slices.DeleteFunc(f.running(), func(r fleet.Replica) bool {
-		return !r.Started.Equal(latestStart[r.Host]) && latestStart[r.Host].After(r.LastSeen)
-	})
-}
-
 // affected returns a sentence that names the hosts of the running replicas for which has is true.
 // It returns "" if there are none, or if the site has only one server.
 func (f *Facts) affected(has func(fleet.Replica) bool) string {
@@ -52,23 +38,18 @@ func (f *Facts) affected(has func(fleet.Replica) bool) string {
 // differingSecrets reports running replicas that have different secrets for a route. It is only a
 // warning until signatures fail on one of them, because a rotation reaches the servers one by one.
 func (f *Facts) differingSecrets(r *config.Route) []Problem {
-	var since time.Time // when a replica last loaded other secrets
-	groups := map[string][]fleet.Replica{}
-	for _, replica := range f.current() {
-		own := replica.Own[r.Name]
-		if own.SecretsID == "" {
-			continue // an earlier release, or a replica without this route
-		}
-		groups[own.SecretsID] = append(groups[own.SecretsID], replica)
-		if own.SecretsSince.After(since) {
-			since = own.SecretsSince
-		}
-	}
+	groups := fleet.BySecrets(f.Replicas, r.Name)
 	if len(groups) < 2 {
 		return nil
 	}
+	var since time.Time // when a replica last loaded other secrets
+	for _, replica := range fleet.Current(f.Replicas) {
+		if loaded := replica.Own[r.Name].SecretsSince; loaded.After(since) {
+			since = loaded
+		}
+	}
 	lasting := f.Now.Sub(since) >= deployPeriod
-	failing := slices.DeleteFunc(f.current(), func(replica fleet.Replica) bool {
+	failing := slices.DeleteFunc(fleet.Current(f.Replicas), func(replica fleet.Replica) bool {
 		// Anyone can send a wrong signature, so one is not enough while a rotation may be in progress.
 		wrong := replica.Own[r.Name].WrongSignatures
 		return wrong.Count < persistentCount && (wrong.Count == 0 || !lasting)
@@ -108,7 +89,7 @@ func (f *Facts) agent(name string) []Problem {
 	check := f.Signals[name].Agent
 	reason := "The PHP agent is not working, so events cannot run"
 	// With several replicas, the shared signal shows only the one that wrote last.
-	if replicas := f.current(); len(replicas) > 1 {
+	if replicas := fleet.Current(f.Replicas); len(replicas) > 1 {
 		broken := slices.DeleteFunc(replicas, func(r fleet.Replica) bool { return !r.Own[name].Agent.Failed() })
 		if len(broken) > 0 {
 			check = broken[0].Own[name].Agent
