@@ -70,13 +70,19 @@ func TestServerWithOtherSecretsIsNamed(t *testing.T) {
 
 // evaluateRejection evaluates a rejected delivery on web1, after web2 has loaded other secrets.
 func evaluateRejection(wrongOnWeb2 int) *health.Report {
+	return evaluateRejections(fleet.Streak{}, wrongOnWeb2)
+}
+
+// evaluateRejections is like evaluateRejection. shared is the wrong signatures of all servers.
+func evaluateRejections(shared fleet.Streak, wrongOnWeb2 int) *health.Report {
 	now := time.Now()
 	route := &config.Route{Name: "stripe", Scope: "stripe", Handling: config.HandleDirect, SecretsID: "new", Verifier: &verify.Verifier{}}
 	signals := fleet.Signals{SecretsID: "old", Unverified: fleet.DailyCount{Hours: map[int64]int{now.Unix(): 1}, Last: now}}
+	signals.WrongSignatures = shared
 	return health.Evaluate(&health.Facts{
 		Now: now, Config: &config.Config{Routes: []*config.Route{route}}, Signals: map[string]fleet.Signals{"stripe": signals},
 		Replicas: []fleet.Replica{
-			server("web1", fleet.OwnSignals{SecretsID: "new"}),
+			server("web1", fleet.OwnSignals{SecretsID: "new", SecretsSince: now}),
 			server("web2", fleet.OwnSignals{SecretsID: "old", WrongSignatures: fleet.Streak{Count: wrongOnWeb2}}),
 		},
 	})
@@ -125,6 +131,21 @@ func TestRefusalNamesItsServerIfThereAreSeveral(t *testing.T) {
 	} {
 		if got := evaluateServers(replicas...).Route("stripe").NextStep; got != want {
 			t.Errorf("the next step is %q, want %q", got, want)
+		}
+	}
+}
+
+func TestRejectionPointsToTheServerWithOtherSecrets(t *testing.T) {
+	persistent := fleet.Streak{Count: fleet.PersistentCount, First: time.Now().Add(-time.Hour), Last: time.Now()}
+	for name, wrong := range map[string]fleet.Streak{"one rejection": {}, "only rejections": persistent} {
+		problems := evaluateRejections(wrong, 1).AllProblems()
+		if len(problems) != 2 {
+			t.Fatalf("%s: got the problems %+v, want two", name, problems)
+		}
+		for _, p := range problems {
+			if text := p.Reason + " " + p.NextStep; strings.Contains(text, "clock") || !strings.Contains(text, "differ from those on web2") {
+				t.Errorf("%s: got %q, want it to name web2, and not the clock", name, text)
+			}
 		}
 	}
 }
