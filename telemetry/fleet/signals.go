@@ -22,6 +22,9 @@ type Signals struct {
 	Verified  time.Time `json:"verified,omitzero"`
 	Accepted  time.Time `json:"accepted,omitzero"`
 	Unclaimed time.Time `json:"unclaimed,omitzero"`
+	// VerifiedWith identifies the secrets that checked the delivery at Verified. They are not those of
+	// SecretsID if an outdated replica was the last to load its own.
+	VerifiedWith string `json:"verified_with,omitempty"`
 	// Arrived is the time of the last request that was verified or accepted. Unlike the fields
 	// above, it outlasts a change of the secrets.
 	Arrived time.Time `json:"arrived,omitzero"`
@@ -233,16 +236,22 @@ func (s *Signals) merge(newer *Signals) {
 		s.Reached = time.Time{}
 	}
 	if secretsID != s.SecretsID || path != s.Path {
-		// Results with the previous secrets or path do not show whether the new ones are right.
+		// Results with other secrets or another path do not show whether the new ones are right.
+		if secretsID != s.VerifiedWith || path != s.Path {
+			s.Verified = time.Time{}
+			s.VerifiedWith = ""
+			s.Accepted = time.Time{}
+		}
 		s.SecretsID = secretsID
 		s.Path = path
-		s.Verified = time.Time{}
-		s.Accepted = time.Time{}
 		s.Tested = time.Time{}
 		s.WrongSignatures = Streak{}
 		s.Unverified = DailyCount{}
 	}
-	s.Verified = later(s.Verified, newer.Verified)
+	if newer.Verified.After(s.Verified) {
+		s.Verified = newer.Verified
+		s.VerifiedWith = newer.VerifiedWith
+	}
 	s.Accepted = later(s.Accepted, newer.Accepted)
 	s.Unclaimed = later(s.Unclaimed, newer.Unclaimed)
 	s.Arrived = later(s.Arrived, newer.Arrived)
