@@ -19,6 +19,7 @@ type RejectionSample struct {
 	Status    int       `json:"status"`              // the HTTP status returned to the sender
 	Rejection string    `json:"rejection,omitempty"` // on an observed route, why the delivery would have been rejected in enforce mode
 	Remote    string    `json:"remote,omitempty"`    // the sender's address
+	Server    string    `json:"server,omitempty"`    // the host or pod that handled the delivery; only in the samples that replicas share
 	Error     string    `json:"error,omitempty"`     // a short error code
 	Detail    string    `json:"detail,omitempty"`    // the error message
 }

@@ -73,6 +73,9 @@ func (m *Member) Self() Replica {
 	self.LastSeen = time.Now().UTC()
 	self.Load = m.o.Load()
 	self.Rejected = sample(m.o.Rejected())
+	for i := range self.Rejected {
+		self.Rejected[i].Server = self.Host
+	}
 	return self
 }
 
