@@ -154,7 +154,10 @@ func (s *Store) Backlogs(ctx context.Context, namespace string) (lock.Backlogs, 
 			}
 		}
 	}
-	for scope := range backlogs {
+	for scope, b := range backlogs {
+		if b.Dead > 0 && b.Events == b.Dead {
+			continue // dead letters are never due, and Due runs a script in each of a cluster's shards
+		}
 		due, err := s.Due(ctx, namespace, scope, 1)
 		if err != nil {
 			return nil, err
