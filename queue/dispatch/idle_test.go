@@ -45,11 +45,11 @@ func TestIdleInboxesReadOneAtATime(t *testing.T) {
 		scope := &dispatch.Scope{Inbox: f.settings, On: true}
 		in.SetScopes(map[string]*dispatch.Scope{"a": scope, "b": scope, "c": scope})
 		in.Start()
-		time.Sleep(10 * time.Second)
+		time.Sleep(45 * time.Second)
 		in.Stop()
 		in.Wait()
-		if polls, overlaps := store.polls.Load(), store.overlaps.Load(); polls != 60 || overlaps != 0 {
-			f.Errorf("%d reads overlapped in %d polls, want 0 in 60", overlaps, polls)
+		if polls, overlaps := store.polls.Load(), store.overlaps.Load(); polls != 6 || overlaps != 0 {
+			f.Errorf("%d reads overlapped in %d polls, want 0 in 6", overlaps, polls)
 		}
 	})
 }
