@@ -125,3 +125,24 @@ func TestLogThatIsFullOfDecisionsAcceptsMore(t *testing.T) {
 		t.Errorf("the log has %s to %s, want the newest decisions", oldest, newest)
 	}
 }
+
+func TestLatePageOfDecisionsReadsFewRows(t *testing.T) {
+	onStores(t, func(t *testing.T, open opener) {
+		s, now := open(sqllog.Options{}), time.Now().Truncate(time.Second)
+		entries := make([]deliverylog.Entry, 3000)
+		for i := range entries {
+			entries[i] = decision(i, fmt.Sprint(i), now.Add(-time.Duration(i)*time.Second))
+		}
+		write(t, s, entries...)
+		for _, at := range []int{500, 1500, 2500} {
+			before := s.RowsRead(t)
+			page := findInShop(t, s, deliverylog.Query{Decisions: true, Until: entries[at].Last, Below: entries[at].ID, Limit: 10})
+			if read := s.RowsRead(t) - before; read > 100 {
+				t.Errorf("the page after decision %d read %d rows, want at most 100", at, read)
+			}
+			if len(page) != 10 || page[9].ID != entries[at+1].ID {
+				t.Errorf("the page after decision %d has %d entries, want the next 10", at, len(page))
+			}
+		}
+	})
+}

@@ -103,6 +103,7 @@ func (s *Store) Find(ctx context.Context, q deliverylog.Query) (entries []delive
 	args = append(args, int64(q.Limit))
 	from, order := "@", "last_at DESC, first_at DESC, id"
 	if q.Decisions {
+		from += s.dialect.byLookup
 		order = "last_at DESC, id DESC" // the order of MySQL's index
 	} else if q.NoClaim {
 		order = "last_at DESC"
