@@ -38,7 +38,8 @@ func (p *program) selectSite(cmd *cobra.Command, name string) error {
 		p.systemDir = sites[0].ConfigDir
 		p.candidates = sites
 	}
-	if file == "" && !cmd.Flags().Changed("admin") && changesEvents(cmd) {
+	needsSite := changesEvents(cmd) || cmd.Name() == "backup" // a backup of the wrong site would go unnoticed
+	if file == "" && !cmd.Flags().Changed("admin") && needsSite {
 		return p.requireOneSite()
 	}
 	dir, _ := filepath.Abs(filepath.Dir(file)) // the working directory if file is empty

@@ -93,6 +93,7 @@ func TestChangingEventsNeedsASite(t *testing.T) {
 		"inbox pause hook",
 		"inbox resume hook",
 		"inbox drain hook",
+		"store backup missing/file",
 		"store copy",
 		"store restored",
 		"store accept-key hook 5d41402abc4b",

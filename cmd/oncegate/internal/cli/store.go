@@ -14,7 +14,7 @@ import (
 func (p *program) storeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "store",
-		Short: "Migrate, copy and inspect the store",
+		Short: "Migrate, back up, copy and inspect the store",
 		Long: `Maintain the database in which oncegate records events. A running oncegate normally
 upgrades the tables by itself, and it always deletes expired records.`,
 		Example: `  oncegate store migrate
@@ -22,7 +22,7 @@ upgrades the tables by itself, and it always deletes expired records.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(p.migrateCommand(), p.copyCommand(), p.restoredCommand(), p.acceptKeyCommand(), p.locksCommand())
+	cmd.AddCommand(p.migrateCommand(), p.backupCommand(), p.copyCommand(), p.restoredCommand(), p.acceptKeyCommand(), p.locksCommand())
 	return cmd
 }
 

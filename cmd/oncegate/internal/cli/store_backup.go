@@ -1,0 +1,59 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os/signal"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"oncegate/cmd/oncegate/internal/stores"
+	"oncegate/config/configfile"
+)
+
+func (p *program) backupCommand() *cobra.Command {
+	var flags configFlags
+	cmd := &cobra.Command{
+		Use:   "backup FILE",
+		Short: "Write a copy of the SQLite store",
+		Long: `Write a consistent copy of the SQLite store to a new file that only you can read.
+oncegate can keep running. If FILE is -, the copy passes through TMPDIR to standard output.
+
+The copy lacks credentials.key and the delivery log. See docs/guides/stores.md.`,
+		Example: `  oncegate store backup oncegate.backup`,
+		Args:    cobra.ExactArgs(1),
+		RunE:    func(cmd *cobra.Command, args []string) error { return p.backUp(cmd.Context(), &flags, args[0]) },
+	}
+	flags.add(cmd)
+	return cmd
+}
+
+func (p *program) backUp(ctx context.Context, flags *configFlags, file string) error {
+	c, err := configfile.Load(p.find(flags.options(p.env)), configfile.SectionState, configfile.SectionStore)
+	switch {
+	case err != nil:
+		return err
+	case !c.Store.IsFile():
+		return errors.New("the store is not SQLite, so back it up with its own tools; see docs/guides/stores.md")
+	case file == "-" && isTerminal(p.stdout):
+		return &usageError{errors.New("a terminal would damage the backup; redirect the output, and pass -T to docker compose exec")}
+	}
+	// Catch signals, so that the unfinished copy is removed.
+	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
+	defer stop()
+	if file == "-" {
+		return stores.WriteBackup(ctx, c.Store.Path, unescaped(p.stdout))
+	}
+	err = stores.Backup(ctx, c.Store.Path, file)
+	if errors.Is(err, fs.ErrExist) {
+		return fmt.Errorf("%s already exists; choose another name", file)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot write the backup %s: %w", file, err)
+	}
+	_, err = fmt.Fprintf(p.stdout, "copied %s to %s\n", c.Store.Path, file)
+	return err
+}
