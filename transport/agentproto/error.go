@@ -35,8 +35,8 @@ const (
 var unsignedErrors = []Error{ErrBadTicket, ErrUnreadableKey, ErrOldVersion}
 
 var messages = map[Error]string{
-	ErrBadTicket:           "the PHP agent rejected the ticket's signature; give agent_key_file and PHP's oncegate.key_file the same key",
-	ErrUnreadableKey:       "the PHP agent cannot read its key; check that PHP's user can read the file in oncegate.key_file",
+	ErrBadTicket:           "the PHP agent rejected the ticket's signature; run `oncegate init --apply` if you use init, or else give agent_key_file and PHP's oncegate.key_file the same key",
+	ErrUnreadableKey:       "the PHP agent cannot read its key; run `oncegate init --apply` if you use init, or else let PHP's user read the file in oncegate.key_file",
 	ErrExpiredTicket:       "the ticket expired before the PHP agent received it; check PHP's request backlog, app_limit and the clocks of both hosts",
 	ErrWrongBody:           "the PHP agent received a different request from the one that oncegate sent; check for a proxy that modifies requests",
 	ErrMissingTable:        "the table oncegate_markers is missing from the app's database; let the app's database user create tables, or run the SQL that `oncegate doctor` prints",
