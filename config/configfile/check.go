@@ -134,9 +134,10 @@ func (l *loader) checkDeployment(c *config.Config) {
 
 // checkExposed warns about settings that expose the admin server or trust too many proxies.
 func (l *loader) checkExposed(c *config.Config) {
-	if host, _, err := net.SplitHostPort(c.Admin); err == nil && !IsLoopback(host) {
+	behindTLS := c.AdminURL != nil && c.AdminURL.Scheme == "https"
+	if host, _, err := net.SplitHostPort(c.Admin); err == nil && !IsLoopback(host) && !behindTLS {
 		l.warn("admin", "%s is reachable from other machines, and admin tokens are sent unencrypted; listen "+
-			"on 127.0.0.1 and connect through ssh or kubectl port-forward",
+			"on 127.0.0.1 and connect through ssh or kubectl port-forward, or set admin_url to a TLS proxy's URL",
 			c.Admin)
 	}
 	if tooBroad(c.TrustedProxies) {

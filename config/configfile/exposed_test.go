@@ -17,6 +17,8 @@ func TestWarnsAboutExposedAdminAndBroadProxies(t *testing.T) {
 		"admin: '[::ffff:0.0.0.0]:9181'":                        true,
 		"admin: 10.1.2.3:9181":                                  true,
 		"admin: ops.example:9181":                               true,
+		"admin: :9181\nadmin_url: http://ops.example":           true,
+		"admin: :9181\nadmin_url: https://ops.example":          false,
 		"admin: 127.0.0.1:9181":                                 false,
 		"admin: 127.9.9.9:9181":                                 false,
 		"admin: '[::1]:9181'":                                   false,
