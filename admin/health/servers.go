@@ -101,7 +101,7 @@ func (f *Facts) agent(name string) []Problem {
 	}
 	next := "Run `oncegate doctor` to check the agent's installation."
 	if f.Config.FromInit {
-		next = "If the site's PHP version has changed, run `oncegate init --apply`. Otherwise run `oncegate doctor`."
+		next = "If the site's PHP version or its pool's user has changed, run `oncegate init --apply`. Otherwise run `oncegate doctor`."
 	}
 	return []Problem{{Kind: KindAgent, Since: &check.Since, Reason: reason + " (" + check.Error + ").", NextStep: next}}
 }
