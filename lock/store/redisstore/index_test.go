@@ -92,6 +92,21 @@ func TestClusterBehindOneAddress(t *testing.T) {
 	}
 }
 
+func TestCountingDeadLettersSkipsTheDueIndex(t *testing.T) {
+	server := testenv.Redis(t)
+	s, admin := openWithCleanup(t, redisstore.Options{URL: server.URL}), raw(t, server.Addr)
+	dead := accepted(storetest.Begin("e"))
+	dead.Next.State = lock.StateDead
+	dead.Next.Schedule.Due = lock.Never
+	storetest.MustApply(t, s, dead)
+	if all, err := s.Backlogs(t.Context(), "shop"); all["stripe"].Dead != 1 || err != nil {
+		t.Fatalf("got the backlog %+v, want 1 dead letter (error: %v)", all, err)
+	}
+	if stats := admin.Info(t.Context(), "commandstats").Val(); strings.Contains(stats, "cmdstat_zrangebyscore:") {
+		t.Errorf("the count looked for due events:\n%s", stats)
+	}
+}
+
 func TestDeletedEventLeavesInboxIndex(t *testing.T) {
 	server := testenv.Redis(t)
 	s, admin := openWithCleanup(t, redisstore.Options{URL: server.URL}), raw(t, server.Addr)
