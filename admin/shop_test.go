@@ -41,7 +41,10 @@ const (
 )
 
 func shopYAML(settings string) string {
-	return "routes:\n  acme: {path: /acme, verify: {hmac: sha256, header: X-Sig}, key: {json: /id}, on_unknown: hold, " + settings + "}\n"
+	if !strings.Contains(settings, "on_unknown") {
+		settings += ", on_unknown: hold"
+	}
+	return "routes:\n  acme: {path: /acme, verify: {hmac: sha256, header: X-Sig}, key: {json: /id}, " + settings + "}\n"
 }
 
 func withShop(t *testing.T, settings string, test func(*testing.T, *shop)) {
