@@ -31,6 +31,7 @@ var histories = flag.Uint64("histories", 24, "the number of seeds for TestDecisi
 //   - If nothing interferes, a decision is applied as planned, and the app receives all that was planned.
 //   - A probe delivery meets what the event or the plan predicted.
 //   - The audit log's totals of a retry equal its outcomes, unless a kill has left it without an end.
+//   - Each event of a batch that has failed shows the batch, although only the last event may store it.
 //   - The counts equal the lists, or are lower after a kill.
 func TestDecisionsDoWhatTheirPlansSay(t *testing.T) {
 	seeds := *histories
@@ -81,6 +82,11 @@ func newHistory(t *testing.T, seed uint64) *history {
 		lock:          random.IntN(3) == 0,
 		localLog:      random.IntN(3) == 0,
 		secret:        "secret-number-0",
+	}
+	if setup.batch != "" && seed%4 == 2 {
+		// With store_requests: failed or full, only the last event of such a batch stores the request.
+		setup.padding = 64 << 10
+		setup.storeRequests = pick(random, "failed", "full")
 	}
 	t.Logf("%+v", setup)
 	return &history{
@@ -168,6 +174,7 @@ func (h *history) togglePause() {
 // deliverSome sends one request, whose events may be new or repeated.
 func (h *history) deliverSome() {
 	var events []string
+	known := len(h.events)
 	for range 3 {
 		event := fmt.Sprint("evt_", len(h.events))
 		if len(h.events) > 0 && h.oneIn(3) {
@@ -182,7 +189,27 @@ func (h *history) deliverSome() {
 			break
 		}
 	}
-	h.logf("deliver %v: %+v", events, h.response(h.deliver(h.anyReplica(), events...)))
+	allNew := len(h.events)-known == len(events)
+	got := h.response(h.deliver(h.anyReplica(), events...))
+	h.logf("deliver %v: %+v", events, got)
+	if allNew && got.result == outcome.Failed && h.setup.storeRequests != "none" && h.calm() {
+		h.checkBatch(events)
+	}
+}
+
+// checkBatch checks that each of the events shows exactly the others as its batch.
+func (h *history) checkBatch(events []string) {
+	for i, event := range events {
+		found, err := h.replicas[0].operator.Show(h.t.Context(), siteRoute, lock.KeyOf("shop", siteRoute, event).Digest, false)
+		h.check(err)
+		var got []string
+		for _, sibling := range found.Batch {
+			got = append(got, sibling.Key)
+		}
+		if want := slices.Concat(events[:i], events[i+1:]); !slices.Equal(got, want) {
+			h.t.Fatalf("%s shows the batch %v, want %v", event, got, want)
+		}
+	}
 }
 
 func (h *history) recentEvent() string {
@@ -445,7 +472,11 @@ func (h *history) checkOutcomes(plan *admin.Plan, outcomes []admin.Outcome, befo
 	for i := range plan.Steps {
 		step, o := &plan.Steps[i], &outcomes[i]
 		attempted := slices.Contains(h.sent(before), step.Key)
+		planned, _ := plannedRequest(plan, step)
+		siblingFailed := slices.ContainsFunc(outcomes, func(other admin.Outcome) bool { return other.Failed() && slices.Contains(planned, other.Key) })
 		switch {
+		case !o.Applied() && siblingFailed:
+			// An earlier request of this retry has changed a sibling, so the approval is outdated.
 		case step.Applies() && !o.Applied() && !attempted:
 			h.t.Fatalf("%s was refused (%s), but its plan had no refusal", step.Key, o.Error)
 		case !step.Applies() && o.Applied():

@@ -44,6 +44,7 @@ import (
 type siteSetup struct {
 	mode          string
 	batch         string // whole or split; empty if a request has one event
+	padding       int    // the spaces that follow a body with several events
 	onUnknown     string
 	storeRequests string
 	lock          bool
@@ -329,6 +330,9 @@ func (s *site) deliver(r *replica, events ...string) *sentDelivery {
 	}
 	body, err := json.Marshal(content)
 	s.check(err)
+	if len(events) > 1 {
+		body = append(body, bytes.Repeat([]byte{' '}, s.setup.padding)...)
+	}
 	signature := hmac.New(sha256.New, []byte(s.setup.secret))
 	signature.Write(body)
 	req := httptest.NewRequest(http.MethodPost, "/hook", bytes.NewReader(body))
