@@ -41,7 +41,7 @@ func TestObservedFailureIsFoundAndExplained(t *testing.T) {
 	for _, search := range []string{"/events?q=order+4471", "/events?q=4471&stored=1"} {
 		f.shows(search, "evt_1", "order 4471", "500 Internal Server Error")
 	}
-	f.shows(f.eventPath("evt_1"), "oncegate recorded 2 runs", "the last run may have taken effect", "resend it from the provider")
+	f.shows(f.eventPath("evt_1"), "oncegate recorded 2 runs", "the last run may have taken effect", "resend the event from the provider")
 }
 
 func TestHeldEventOfAnObservedRoutePromisesNoProtection(t *testing.T) {

@@ -79,10 +79,18 @@ func nextIfRunnable(e *admin.Event, held bool) string {
 	case !held:
 		return "The event will run if the sender delivers it again."
 	case e.Cause == lock.CauseOperator && e.RetryMethod == admin.RetryNextDelivery:
-		return "Nothing was sent, because the request is not stored. Resend the event from the provider, or mark it as done."
+		return "Nothing was sent, because the request is not stored. " + Capital(resend(e.FromQueue)) + ", or mark it as done."
 	}
 	return "The event runs only if you retry it, or if the sender delivers it again. " +
 		"If oncegate has been off or bypassed, check in the app first."
+}
+
+// resend returns the step that makes an event's sender deliver it again.
+func resend(fromQueue bool) string {
+	if fromQueue {
+		return "publish the message again"
+	}
+	return "resend the event from the provider"
 }
 
 // DeadLetterQueue returns a phrase for a broker's dead-letter queue, whose name may be empty.

@@ -158,7 +158,7 @@ func TestRetryAndEraseSayWhatTheyDo(t *testing.T) {
 	tb.shows("Retry: nothing was sent", "resend the event from the provider")
 	tb.open("/waiting")
 	tb.follow(eventLink)
-	tb.shows("already been done once", "Resend it from the provider")
+	tb.shows("already been done once", "Resend the event from the provider")
 	tb.lacks("no effect")
 	p.wantRequests(3)
 	p.one.deliver(order(4471), "fresh")

@@ -79,4 +79,8 @@ func TestDeadLetterInRabbitMQ(t *testing.T) {
 	if got := requests.Load(); got != 2+23 {
 		t.Errorf("the app received %d requests, want 2 tries and 23 messages", got)
 	}
+
+	publish("") // no key
+	tb.follow("Rejected messages")
+	tb.waitFor("unkeyed on enrol")
 }
