@@ -80,6 +80,16 @@ func TestDeadLetterInRabbitMQ(t *testing.T) {
 		t.Errorf("the app received %d requests, want 2 tries and 23 messages", got)
 	}
 
+	fixed.Store(false)
+	publish("msg_31")
+	tb.waitFor("msg_31")
+	tb.tabTo("msg_31")
+	publish("msg_32") // its row comes first
+	tb.waitFor("msg_32")
+	if got := tb.eval(`() => document.activeElement.innerText`); got != "msg_31" {
+		t.Errorf("after a live update, the focus is on %.40q, want msg_31", got)
+	}
+
 	publish("") // no key
 	tb.follow("Rejected messages")
 	tb.waitFor("unkeyed on enrol")

@@ -18,6 +18,7 @@ func TestInteractions(t *testing.T) {
 	for name, test := range map[string]func(*gate, *rod.Browser){
 		"hostile keys and bodies": testHostile, "without JavaScript": testWithoutScript, "by keyboard alone": testKeyboard,
 		"two at once": testTwoAtOnce, "live update": testLiveUpdate, "read-only": testReadOnly, "sessions end": testSessionEnds,
+		"Enter on a checkbox": testEnterOnACheckbox,
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := serve(t, failingApp(t), "")
@@ -94,6 +95,24 @@ func testKeyboard(g *gate, browser *rod.Browser) {
 	tb.page.MustInsertText("paid")
 	tb.enter()
 	tb.shows("now done")
+}
+
+func testEnterOnACheckbox(g *gate, browser *rod.Browser) {
+	g.deliver(order(4472), "failed")
+	tb := g.tab(browser, "alice", "/waiting")
+	tb.tabTo("Select " + eventLink)
+	tb.eval(`() => addEventListener("submit", (e) => { window.pressed = e.submitter.textContent; e.preventDefault(); }, {once: true})`)
+	pressed := func() string {
+		tb.page.Keyboard.MustType(input.Enter)
+		return tb.eval(`() => window.pressed ?? ""`)
+	}
+	if got := pressed(); got != "" {
+		g.t.Fatalf("without a selection, Enter pressed %q", got)
+	}
+	tb.page.Keyboard.MustType(input.Space)
+	if got := pressed(); !strings.Contains(got, "Resolve 1 selected") {
+		g.t.Errorf("with a selection, Enter pressed %q, want its button", got)
+	}
 }
 
 func testTwoAtOnce(g *gate, browser *rod.Browser) {

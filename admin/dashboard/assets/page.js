@@ -72,7 +72,8 @@ function places() {
   const found = new Map();
   for (const element of all("a, button, input, summary, pre, .body, .table")) {
     const label = element.matches("a, button, summary") ? element.textContent.replace(/\d/g, "") : "";
-    let name = element.tagName + label;
+    const row = element.closest("tr, li, p")?.querySelector("a")?.href ?? ""; // labels may differ only in digits
+    let name = element.tagName + label + row;
     while (found.has(name)) name += "+";
     found.set(name, element);
   }
@@ -197,6 +198,11 @@ function repeat(task) {
 main.addEventListener("change", ({ target }) => {
   if (target.matches("[data-select-all]")) all("[name=event]").forEach((box) => (box.checked = target.checked));
   showSelected();
+});
+
+// While the button for the selection is disabled, Enter would press the next one, which resolves all events.
+main.addEventListener("keydown", (event) => {
+  if (event.key === "Enter" && event.target.type === "checkbox" && main.querySelector("[data-selected]:disabled")) event.preventDefault();
 });
 
 // Disable the button, because a second click would cancel a retry that is in progress.
