@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/rand"
@@ -57,6 +58,8 @@ type Session struct {
 	ID      string    `json:"id"`
 	Person  string    `json:"person,omitempty"` // a self-reported name
 	Expires time.Time `json:"expires"`
+	// FirstCSRF is the CSRF token of the browser's first session, if this one has replaced it.
+	FirstCSRF string `json:"first_csrf,omitempty"`
 }
 
 // ErrSessionEnded means that a session is invalid, expired or logged out.
@@ -92,6 +95,10 @@ func (s *Session) Cookie() string { return s.signed(asCookie) }
 
 // CSRF returns the CSRF token for the session's forms.
 func (s *Session) CSRF() string { return mac(s.Token, asCSRF+s.ID) }
+
+// LogoutCSRF returns the CSRF token for the logout form. It outlasts further logins in the same
+// browser, so that a tab that was opened earlier can still log out.
+func (s *Session) LogoutCSRF() string { return cmp.Or(s.FirstCSRF, s.CSRF()) }
 
 func (s *Session) signed(as string) string {
 	text, _ := json.Marshal(s) // cannot fail for these fields

@@ -54,7 +54,7 @@ func (h *handler) admit(ctx context.Context, v *visit, a access) (_ *view, store
 	switch readable := v.ParseForm() == nil; {
 	case !readable:
 		return notice(http.StatusBadRequest, "Invalid form", "The form is too large or malformed."), nil
-	case a != public && v.Method == http.MethodPost && !hmac.Equal([]byte(v.PostForm.Get("csrf")), []byte(v.session.CSRF())):
+	case a != public && v.Method == http.MethodPost && !v.hasCSRF(a):
 		return notice(http.StatusForbidden, "Nothing was changed", "The form belongs to another session. Go back, reload the page and try again."), nil
 	case a == writeAccess && v.session.Token.ReadOnly:
 		h.Log.Warn("rejected a change from a read-only token", "token", v.session.Token.Name)
@@ -67,6 +67,12 @@ func (h *handler) admit(ctx context.Context, v *visit, a access) (_ *view, store
 		return nil, nil
 	}
 	return nil, storeErr
+}
+
+// hasCSRF reports whether the form has a CSRF token of its session for the access level a.
+func (v *visit) hasCSRF(a access) bool {
+	given := []byte(v.PostForm.Get("csrf"))
+	return hmac.Equal(given, []byte(v.session.CSRF())) || a == leaving && hmac.Equal(given, []byte(v.session.LogoutCSRF()))
 }
 
 // A loginPage is the template data for the login form.
@@ -102,7 +108,7 @@ func (h *handler) loginForm(ctx context.Context, v *visit) (*view, error) {
 	if err != nil {
 		return loginView("/", linkProblem(err)+" Run `oncegate dashboard` to get a new link, or enter a token."), nil
 	}
-	return h.begin(v, s)
+	return h.begin(ctx, v, s)
 }
 
 // linkProblem explains an error from [admin.SessionManager.Redeem].
@@ -116,17 +122,24 @@ func linkProblem(err error) string {
 	return "This link cannot be checked, because the store is unavailable."
 }
 
-func (h *handler) login(_ context.Context, v *visit) (*view, error) {
+func (h *handler) login(ctx context.Context, v *visit) (*view, error) {
 	name := v.PostForm.Get("name")
 	token, ok := admin.LookupToken(h.Tokens(), strings.TrimSpace(v.PostForm.Get("token")))
 	if !ok {
 		h.WrongToken(v.RemoteAddr)
 		return loginPage{Next: v.PostForm.Get("next"), Name: name, Message: "This replica does not recognize the token."}.view(), nil
 	}
-	return h.begin(v, admin.NewSession(token, name, admin.SessionLifetime))
+	return h.begin(ctx, v, admin.NewSession(token, name, admin.SessionLifetime))
 }
 
-func (h *handler) begin(v *visit, s *admin.Session) (*view, error) {
+// begin logs the browser in. It ends any earlier session, of which the browser loses the cookie.
+func (h *handler) begin(ctx context.Context, v *visit, s *admin.Session) (*view, error) {
+	if cookie, err := v.Cookie(v.cookieName()); err == nil {
+		if earlier, err := h.Sessions.CheckLocally(cookie.Value); err == nil {
+			s.FirstCSRF = earlier.LogoutCSRF()
+			_ = h.Sessions.End(ctx, earlier) // a login must work during an outage, and End keeps trying
+		}
+	}
 	// The cookie outlives the session, so that the login screen can report that the session
 	// ended.
 	h.setCookie(v, s.Cookie(), time.Until(s.Expires)+24*time.Hour)

@@ -137,3 +137,23 @@ func TestUsedLinkOpensTheDashboardOnlyWithASession(t *testing.T) {
 		}
 	}
 }
+
+func TestTokenOfAReplacedSessionOnlyLogsOut(t *testing.T) {
+	f, first := newFixture(t), admin.NewSession(viewer, "", time.Hour)
+	login := f.send(first.Cookie(), "/login", url.Values{"token": {operator.Secret}})
+	second, err := http.ParseSetCookie(login.Header().Get("Set-Cookie"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := f.send(first.Cookie(), "/audit", nil).Code; got != http.StatusUnauthorized {
+		t.Errorf("the replaced session: status = %d, want 401", got)
+	}
+	for _, c := range []struct {
+		path, csrf string
+		want       int
+	}{{"/decide", first.CSRF(), 403}, {"/logout", "", 403}, {"/logout", first.CSRF(), 303}} {
+		if got := f.send(second.Value, c.path, url.Values{"csrf": {c.csrf}}).Code; got != c.want {
+			t.Errorf("%s with the CSRF token %q: status = %d, want %d", c.path, c.csrf, got, c.want)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"net/http"
 	"os"
 	"strings"
 	"testing"
@@ -18,7 +19,7 @@ func TestInteractions(t *testing.T) {
 	for name, test := range map[string]func(*gate, *rod.Browser){
 		"hostile keys and bodies": testHostile, "without JavaScript": testWithoutScript, "by keyboard alone": testKeyboard,
 		"two at once": testTwoAtOnce, "live update": testLiveUpdate, "read-only": testReadOnly, "sessions end": testSessionEnds,
-		"Enter on a checkbox": testEnterOnACheckbox,
+		"Enter on a checkbox": testEnterOnACheckbox, "two logins": testTwoLogins,
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := serve(t, failingApp(t), "")
@@ -178,4 +179,22 @@ func testSessionEnds(g *gate, browser *rod.Browser) {
 	tb.waitFor("Your session has ended")
 	tb.open("/waiting")
 	tb.shows("Your session has ended", "Token")
+}
+
+func testTwoLogins(g *gate, browser *rod.Browser) {
+	first := g.tab(browser, "alice", "/events")
+	sessions := []string{first.session()}
+	second := &tab{g.t, first.page.Browser().MustPage(), g.Admin} // it has the same cookies
+	for range 2 {
+		second.open(g.loginLink())
+		sessions = append(sessions, second.session())
+	}
+	second.page.MustClose()
+	first.follow("Log out")
+	first.shows("You are logged out")
+	for i, session := range sessions {
+		if got := g.head("/audit", session); got != http.StatusUnauthorized {
+			g.t.Errorf("the session of login %d: status = %d, want 401", i+1, got)
+		}
+	}
 }
