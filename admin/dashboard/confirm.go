@@ -168,7 +168,11 @@ func (p *proposal) confirmed(who string) (d admin.Decision, problem string) {
 			return d, c.Reason + " Confirm that below, or go back."
 		}
 	}
-	given := slices.DeleteFunc(admin.Needs(), func(need admin.Need) bool { return !p.Form.Has(string(need)) })
-	p.shownPlan().Confirm(&d, given...)
+	p.shownPlan().Confirm(&d, p.given()...)
 	return d, ""
+}
+
+// given returns the confirmations that the operator has checked.
+func (p *proposal) given() []admin.Need {
+	return slices.DeleteFunc(admin.Needs(), func(need admin.Need) bool { return !p.Form.Has(string(need)) })
 }

@@ -178,7 +178,7 @@ func TestConfirmationComesBeforeTheEventsThatChanged(t *testing.T) {
 	if strings.Contains(before, "evt_changed") {
 		t.Errorf("a skipped event comes before the button:\n%s", before)
 	}
-	if examples, _, _ := strings.Cut(after, "<summary>37 more events"); strings.Count(examples, "evt_changed") != 3 || !strings.Contains(examples, "40 events changed") {
+	if examples, _, _ := strings.Cut(after, "<summary>37 more events"); strings.Count(examples, "evt_changed") != 3 || !strings.Contains(examples, "40 events arrived or changed") {
 		t.Errorf("want a count and three examples after the button:\n%s", after)
 	}
 }

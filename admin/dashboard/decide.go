@@ -62,30 +62,29 @@ func (h *handler) rejectedForm(form url.Values, problem string) screen {
 
 // A progress is the template data for a decision that is still running.
 type progress struct {
-	ID             string
-	Summary        display.Summary // of the events that have been handled
-	Handled, Total int             // the selected events
-	Sends          bool            // the decision sends stored requests
+	ID      string
+	Summary display.Summary // of the events that have been handled
+	Total   int             // the selected events, and the siblings that run with them
+	Sends   bool            // the decision sends stored requests
 }
 
 func (p progress) view(name string) *view {
-	title := fmt.Sprintf("%s: %s of %s handled", name, display.Grouped(int64(p.Handled)), display.Count(p.Total, "event", "events"))
+	title := fmt.Sprintf("%s: %s of %s handled", name, display.Grouped(int64(p.Summary.Total())), display.Count(p.Total, "event", "events"))
 	return &view{Template: "progress", Title: title, Live: true, Data: p}
 }
 
 // start applies d in the background, and returns its result. See [results.start].
 func (h *handler) start(id string, p *proposal, d admin.Decision) *result {
 	var current atomic.Pointer[view]
-	state := progress{ID: id, Total: len(d.Events), Sends: p.Retries() && !d.NextDelivery && p.Sendable() > 0}
+	plan := p.shownPlan().Confirmed(p.given()...)
+	siblings := plan.Total() - len(plan.Steps)
+	state := progress{ID: id, Total: len(d.Events) + siblings, Sends: p.Retries() && !d.NextDelivery && p.Sendable() > 0}
 	name := strings.Replace(display.Capital(string(d.Action)), "-", " as ", 1)
 	current.Store(state.view(name))
 	show := func(context.Context, *visit) (*view, error) { return new(*current.Load()), nil }
 	return h.results.start(id, show, func(ctx context.Context) {
 		outcomes, err := h.apply(ctx, d, func(o *admin.Outcome) {
 			state.Summary.Add(o)
-			if !o.IsSibling() {
-				state.Handled++
-			}
 			current.Store(state.view(name))
 		})
 		h.cache.clear()

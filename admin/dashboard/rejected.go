@@ -29,6 +29,11 @@ func (h *handler) rejected(ctx context.Context, v *visit) (*view, error) {
 			}
 		}
 	}
+	listed, atLeast := map[string]int{}, false
+	for _, d := range verified {
+		listed[d.Route]++
+		atLeast = atLeast || listed[d.Route] == fleet.MaxRejected
+	}
 	for _, r := range h.Service.Settings().Routes {
 		if kind := health.Kind(v.Form.Get("problem")); kind != "" && r.Name == route {
 			verified = health.Select(verified, kind, r, time.Now())
@@ -38,6 +43,7 @@ func (h *handler) rejected(ctx context.Context, v *visit) (*view, error) {
 		Verified   []fleet.RejectedDelivery
 		Groups     []admin.Rejection
 		Route      string
-		Deliveries int // in Verified
-	}{verified, groups, route, fleet.Deliveries(verified)}}, nil
+		Deliveries int  // in Verified
+		AtLeast    bool // a route's list is full
+	}{verified, groups, route, fleet.Deliveries(verified), atLeast}}, nil
 }
