@@ -169,6 +169,12 @@ func (p *proposal) confirmed(who string) (d admin.Decision, problem string) {
 		}
 	}
 	p.shownPlan().Confirm(&d, p.given()...)
+	if p.Retries() {
+		// Without a version, the retry skips these events, and counts them in the audit log.
+		for i := range p.Changed {
+			d.Events = append(d.Events, admin.Ref{Scope: p.Changed[i].Scope, Digest: p.Changed[i].Digest})
+		}
+	}
 	return d, ""
 }
 

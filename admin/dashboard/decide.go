@@ -114,7 +114,10 @@ func (h *handler) apply(ctx context.Context, d admin.Decision, report func(*admi
 
 // decided returns the result of a decision about p.Events.
 func (p *proposal) decided(action admin.Action, outcomes []admin.Outcome) *view {
-	summary := display.Summary{Skipped: len(p.Changed)}
+	var summary display.Summary
+	if action != admin.ActionRetry { // a retry has outcomes for them
+		summary.Skipped = len(p.Changed)
+	}
 	var unfinished, finished []admin.Outcome
 	keys := map[lock.Cursor]string{}
 	for i := range p.Events {
@@ -123,6 +126,9 @@ func (p *proposal) decided(action admin.Action, outcomes []admin.Outcome) *view 
 	unchecked := p.leftUnchecked()
 	for _, o := range outcomes {
 		summary.Add(&o)
+		if _, selected := keys[o.Ref().Cursor()]; !selected && !o.IsSibling() {
+			continue // it is in p.Changed
+		}
 		if name := unchecked[o.Ref().Cursor()]; name != "" && !o.Applied() {
 			o.Error = fmt.Sprintf("skipped because you did not check %q", name)
 		}
