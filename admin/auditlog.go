@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"oncegate/internal/sleep"
 	"oncegate/lock"
 	"oncegate/telemetry/deliverylog"
 	"oncegate/telemetry/outcome"
@@ -119,8 +120,12 @@ type bulkEntry struct {
 }
 
 // rewriteAfter is the number of events' entries after which a bulkEntry is written again. That keeps it
-// near the top of the audit log, even if the replica crashes.
-const rewriteAfter = 25
+// near the top of the audit log, even if the replica crashes. A slow retry writes it after
+// rewriteInterval instead, so that its totals stay current.
+const (
+	rewriteAfter    = 25
+	rewriteInterval = time.Second
+)
 
 func (svc *Service) newBulkEntry(req *Decision) *bulkEntry {
 	scope := req.Events[0].Scope
@@ -140,7 +145,7 @@ func (b *bulkEntry) count(ctx context.Context, outcomes []Outcome) {
 			b.newer++
 		}
 	}
-	if b.newer >= rewriteAfter {
+	if b.newer >= rewriteAfter || b.newer > 0 && time.Since(b.entry.Last) >= rewriteInterval {
 		b.write(ctx, RetryStarted)
 	}
 }
@@ -155,7 +160,25 @@ func (b *bulkEntry) write(ctx context.Context, result RetryResult) {
 	b.entry.Ended = string(result)
 	b.entry.Totals = new(b.totals)
 	// A retry goes on without the log. The events' own entries report that in Outcome.Unlogged.
-	_ = b.svc.writeAuditLog(ctx, []deliverylog.Entry{b.entry})
+	err := b.svc.writeAuditLog(ctx, []deliverylog.Entry{b.entry})
+	if err != nil && result != RetryStarted && b.svc.DeliveryLog != nil {
+		b.svc.unsavedEnds.Store(b.entry.ID, b.entry)
+	}
+}
+
+// SaveRetryEnds writes the final entries of the bulk retries that ended while the audit log was
+// unavailable. It returns when ctx is done.
+func (svc *Service) SaveRetryEnds(ctx context.Context) {
+	for sleep.For(ctx, rewriteInterval) {
+		for id, entry := range svc.unsavedEnds.Range {
+			limited, cancel := context.WithTimeout(ctx, followUpTimeout)
+			err := svc.DeliveryLog.Write(limited, []deliverylog.Entry{entry.(deliverylog.Entry)})
+			cancel()
+			if err == nil || errors.Is(err, deliverylog.ErrBadEntry) {
+				svc.unsavedEnds.Delete(id)
+			}
+		}
+	}
 }
 
 // whyNoAuditLog returns the reason for which svc.DeliveryLog is nil.

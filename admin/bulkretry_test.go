@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"oncegate/admin"
 	"oncegate/admin/display"
@@ -144,4 +145,20 @@ func TestBulkRetryNeedsNoAuditLog(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestEntryWithoutAnEndShowsItsTotalsSoFar(t *testing.T) {
+	withShop(t, oldSecret, func(t *testing.T, s *shop) {
+		var got string
+		s.check(s.svc.Retry(t.Context(), s.hold(4), func(p admin.Progress) {
+			if p.Sending != nil {
+				e := s.bulkEntries()[0]
+				got = display.RetryEnding(admin.LogEntry{Result: admin.RetryResult(e.Ended), Totals: e.Totals})
+				time.Sleep(time.Second) // a slow app
+			}
+		}))
+		if want := "not recorded. At its last update, 3 of 4 succeeded."; !strings.HasSuffix(got, want) {
+			t.Errorf("before the last request, the entry says %q, want %q", got, want)
+		}
+	})
 }

@@ -115,12 +115,13 @@ func New(o Options) *Server {
 	return s
 }
 
-// Serve accepts connections on l, and shares the dashboard's logouts with the other replicas. It
-// returns nil after Shutdown.
+// Serve accepts connections on l, and saves the logouts and the ends of retries that the store
+// lacks. It returns nil after Shutdown.
 func (s *Server) Serve(l net.Listener) error {
 	ctx, stop := context.WithCancel(context.Background())
 	var sharing sync.WaitGroup
 	sharing.Go(func() { s.sessions.Run(ctx) })
+	sharing.Go(func() { s.o.Service.SaveRetryEnds(ctx) })
 	defer sharing.Wait()
 	defer stop()
 	if err := s.http.Serve(netutil.LimitListener(l, maxConnections)); !errors.Is(err, http.ErrServerClosed) {

@@ -32,5 +32,9 @@ func RetryEnding(e admin.LogEntry) string {
 	case admin.RetryAllowed:
 		return "Nothing was sent, but the next delivery was allowed."
 	}
-	return "The retry is still running, or its end was not recorded."
+	const unended = "The retry is still running, or its end was not recorded."
+	if t := e.Totals; t != nil && t.Total() > 0 {
+		return unended + " At its last update, " + Summary{Counts: t.Counts, Selected: t.Selected}.String() + "."
+	}
+	return unended
 }

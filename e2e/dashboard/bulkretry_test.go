@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -64,4 +65,46 @@ func TestRetryOutlivesItsTabAndARestart(t *testing.T) {
 	)
 	bob.check()
 	bob.picture("audit")
+}
+
+func TestEndOfARetryIsLoggedAfterAnOutage(t *testing.T) {
+	t.Parallel()
+	const events = 3
+	var requests atomic.Int64
+	proceed := make(chan struct{})
+	app := harness.NewApp(t, testenv.Port(t), func(*harness.Request) harness.Reply {
+		switch retried := requests.Add(1) - events; {
+		case retried <= 0:
+			return harness.Reply{Status: 500}
+		case retried == events:
+			select {
+			case <-proceed:
+			case <-t.Context().Done():
+			}
+		}
+		return harness.Reply{Status: 200}
+	})
+	store := stoppedPostgres(t)
+	g := binary.Serve(t, harness.Config{
+		Upstream: app.URL, Routes: harness.StripeRoute,
+		Top: "namespace: shop\non_unknown: hold\nstore: " + store.url + "\nadmin_tokens: {ops: {token: " + token + "}}",
+	})
+	operator := &gate{t: t, Gate: g}
+	for i := range events {
+		operator.deliver(order(i), "failed")
+	}
+	result := make(chan string)
+	go func() {
+		result <- operator.cli("events", "retry", "--status=held", "--until=1ms", "--reason=fixed", "--yes")
+	}()
+	testenv.EventuallyWithin(t, waitLimit, "the last request", func() bool { return requests.Load() == 2*events })
+	store.fail()
+	close(proceed)
+	if got := <-result; !strings.Contains(got, "3 of 3 succeeded") {
+		t.Errorf("the retry printed %q, want 3 successes", got)
+	}
+	store.restore()
+	testenv.EventuallyWithin(t, waitLimit, "the end in the audit log", func() bool {
+		return strings.Contains(operator.cli("events", "audit", "--csv"), ",finished")
+	})
 }
