@@ -10,6 +10,7 @@ import (
 	"io"
 	"iter"
 	"slices"
+	"strconv"
 	"time"
 
 	"oncegate/lock"
@@ -153,6 +154,7 @@ func continueAfter(q *deliverylog.Query, cursor string) bool {
 func ExportDecisions(w io.Writer, pages iter.Seq2[[]LogEntry, error]) error {
 	out := csv.NewWriter(w)
 	rows := [][]string{{"at", "action", "route", "key", "who", "reason", "digest", "result"}}
+	rows[0] = append(rows[0], totalsColumns...)
 	for page, err := range pages {
 		if err != nil {
 			return err
@@ -162,10 +164,11 @@ func ExportDecisions(w io.Writer, pages iter.Seq2[[]LogEntry, error]) error {
 			if e.Digest != (lock.Digest{}) {
 				digest = e.Digest.String()
 			}
-			rows = append(rows, []string{
+			row := []string{
 				e.At.UTC().Format(time.RFC3339), e.Action, inertCell(e.Route), inertCell(e.Key), inertCell(e.Who), inertCell(e.Reason), digest,
 				string(e.Result),
-			})
+			}
+			rows = append(rows, append(row, totalsCells(e.Totals)...))
 		}
 		if err := out.WriteAll(rows); err != nil {
 			return err
@@ -173,4 +176,17 @@ func ExportDecisions(w io.Writer, pages iter.Seq2[[]LogEntry, error]) error {
 		rows = nil
 	}
 	return nil
+}
+
+var totalsColumns = []string{"selected", "succeeded", "scheduled", "not_sent", "failed", "skipped"}
+
+// totalsCells returns a cell for each of totalsColumns. They are empty if t is nil.
+func totalsCells(t *deliverylog.RetryTotals) (cells []string) {
+	if t == nil {
+		return make([]string, len(totalsColumns))
+	}
+	for _, n := range []int{t.Selected, t.Succeeded, t.Scheduled, t.NotSent, t.Failed, t.Skipped} {
+		cells = append(cells, strconv.Itoa(n))
+	}
+	return cells
 }

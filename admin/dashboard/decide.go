@@ -62,10 +62,11 @@ func (h *handler) rejectedForm(form url.Values, problem string) screen {
 
 // A progress is the template data for a decision that is still running.
 type progress struct {
-	ID      string
-	Summary display.Summary // of the events that have been handled
-	Total   int             // the selected events, and the siblings that run with them
-	Sends   bool            // the decision sends stored requests
+	ID          string
+	Who, Reason string
+	Summary     display.Summary // of the events that have been handled
+	Total       int             // the selected events, and the siblings that run with them
+	Sends       bool            // the decision sends stored requests
 }
 
 func (p progress) view(name string) *view {
@@ -78,7 +79,7 @@ func (h *handler) start(id string, p *proposal, d admin.Decision) *result {
 	var current atomic.Pointer[view]
 	plan := p.shownPlan().Confirmed(p.given()...)
 	siblings := plan.Total() - len(plan.Steps)
-	state := progress{ID: id, Total: len(d.Events) + siblings, Sends: p.Retries() && !d.NextDelivery && p.Sendable() > 0}
+	state := progress{ID: id, Who: d.Who, Reason: d.Reason, Total: len(d.Events) + siblings, Sends: p.Retries() && !d.NextDelivery && p.Sendable() > 0}
 	name := strings.Replace(display.Capital(string(d.Action)), "-", " as ", 1)
 	current.Store(state.view(name))
 	show := func(context.Context, *visit) (*view, error) { return new(*current.Load()), nil }

@@ -40,9 +40,9 @@ RESULT is how a retry ended:
   started     the retry is still running, or its end was not recorded
 
 A retry of several events also has one entry with the action bulk-retry. Its totals are
-in --json, and follow the table if events were left. Its RESULT is started, finished,
-or why it stopped: interrupted, shutdown or, after ten failures in a row, app_failed,
-store_failed or blocked.
+in --json and --csv, and follow the table if events were left. Its RESULT is started,
+finished, or why it stopped: interrupted, shutdown or, after ten failures in a row,
+app_failed, store_failed or blocked.
 
 With Redis, each replica has its own audit log, so repeat the command with --admin
 for every replica.`,
