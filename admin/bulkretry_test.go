@@ -2,9 +2,12 @@ package admin_test
 
 import (
 	"context"
+	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"oncegate/admin"
@@ -167,9 +170,60 @@ func TestCSVHasTheTotalsAfterTheOtherColumns(t *testing.T) {
 	entry := admin.LogEntry{Action: admin.BulkRetry, Result: admin.RetryFinished, Totals: &deliverylog.RetryTotals{Selected: 57, Succeeded: 29, Failed: 8, Skipped: 20}}
 	var got strings.Builder
 	err := admin.ExportDecisions(&got, func(yield func([]admin.LogEntry, error) bool) { yield([]admin.LogEntry{entry}, nil) })
-	const want = "at,action,route,key,who,reason,digest,result,selected,succeeded,scheduled,not_sent,failed,skipped\n" +
-		"0001-01-01T00:00:00Z,bulk-retry,,,,,,finished,57,29,0,0,8,20\n"
+	const want = "at,action,route,key,who,reason,digest,result,selected,succeeded,scheduled,not_sent,failed,skipped,already_done\n" +
+		"0001-01-01T00:00:00Z,bulk-retry,,,,,,finished,57,29,0,0,8,20,0\n"
 	if err != nil || got.String() != want {
 		t.Errorf("got %q and %v, want %q", &got, err, want)
 	}
+}
+
+func TestEventThatIsFinishedMeanwhileIsNoFailure(t *testing.T) {
+	withShop(t, oldSecret, func(t *testing.T, s *shop) {
+		d := s.hold(3)
+		s.decide(s.decision(admin.ActionRetry, "e2"), "1 of 1 succeeded", 1)
+		outcomes := s.decide(d, "2 of 3 succeeded, 1 already done", 2)
+		if got := display.Outcome(&outcomes[1]); !strings.HasPrefix(got, "already done") {
+			t.Errorf("the finished event is %q, want already done", got)
+		}
+	})
+}
+
+func TestOverlappingRetriesLogNoFailure(t *testing.T) {
+	withShop(t, oldSecret, func(t *testing.T, s *shop) {
+		d := s.hold(4)
+		// The other retry begins e1 between this retry's plan and its claim, and e2 before its plan.
+		var others sync.WaitGroup
+		other := &admin.Service{
+			Store: s.svc.Store, Namespace: s.svc.Namespace, Config: s.svc.Config, Scopes: s.svc.Scopes, Forwardable: s.svc.Forwardable, Resend: s.svc.Resend,
+		}
+		begun := false
+		s.App.Handle(func(http.ResponseWriter, *http.Request) { time.Sleep(time.Second) })
+		s.check(s.svc.Retry(t.Context(), d, func(p admin.Progress) {
+			if p.Sending == nil || begun {
+				return
+			}
+			begun = true
+			for _, key := range []string{"e1", "e2"} {
+				one := s.decision(admin.ActionRetry, key)
+				others.Go(func() {
+					if _, err := other.Decide(t.Context(), one); err != nil {
+						t.Error(err)
+					}
+				})
+			}
+			synctest.Wait()
+		}))
+		others.Wait()
+		if got := s.bulkEntries()[0].Totals; got.Counts != (deliverylog.Counts{Succeeded: 2, AlreadyDone: 2}) || s.App.Count() != 8 {
+			t.Errorf("the totals are %+v after %d requests, want 2 succeeded and 2 already done after 8", got, s.App.Count())
+		}
+	})
+}
+
+func TestRetryOfADoneEventThatCannotBeSentIsAFailure(t *testing.T) {
+	withShop(t, oldSecret+", store_requests: full", func(_ *testing.T, s *shop) {
+		s.deliver(200, "e1")
+		endRunsAs(outcome.Busy)(s, nil)
+		s.decide(s.decision(admin.ActionRetry, "e1"), "1 of 1 failed", 0)
+	})
 }

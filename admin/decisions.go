@@ -178,14 +178,14 @@ func ExportDecisions(w io.Writer, pages iter.Seq2[[]LogEntry, error]) error {
 	return nil
 }
 
-var totalsColumns = []string{"selected", "succeeded", "scheduled", "not_sent", "failed", "skipped"}
+var totalsColumns = []string{"selected", "succeeded", "scheduled", "not_sent", "failed", "skipped", "already_done"}
 
 // totalsCells returns a cell for each of totalsColumns. They are empty if t is nil.
 func totalsCells(t *deliverylog.RetryTotals) (cells []string) {
 	if t == nil {
 		return make([]string, len(totalsColumns))
 	}
-	for _, n := range []int{t.Selected, t.Succeeded, t.Scheduled, t.NotSent, t.Failed, t.Skipped} {
+	for _, n := range []int{t.Selected, t.Succeeded, t.Scheduled, t.NotSent, t.Failed, t.Skipped, t.AlreadyDone} {
 		cells = append(cells, strconv.Itoa(n))
 	}
 	return cells

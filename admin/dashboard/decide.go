@@ -124,11 +124,15 @@ func (p *proposal) decided(action admin.Action, outcomes []admin.Outcome) *view 
 	for i := range p.Events {
 		keys[p.Events[i].Ref().Cursor()] = p.Events[i].Key
 	}
-	unchecked := p.leftUnchecked()
+	unchecked, changed := p.leftUnchecked(), slices.Clone(p.Changed)
 	for _, o := range outcomes {
 		summary.Add(&o)
-		if _, selected := keys[o.Ref().Cursor()]; !selected && !o.IsSibling() {
-			continue // it is in p.Changed
+		if i := slices.IndexFunc(changed, func(e admin.Event) bool { return e.Ref().Cursor() == o.Ref().Cursor() }); i >= 0 {
+			if !o.Succeeded() {
+				continue // the list of changed events describes it
+			}
+			o.Key = changed[i].Key
+			changed = slices.Delete(changed, i, i+1)
 		}
 		if name := unchecked[o.Ref().Cursor()]; name != "" && !o.Applied() {
 			o.Error = fmt.Sprintf("skipped because you did not check %q", name)
@@ -158,5 +162,5 @@ func (p *proposal) decided(action admin.Action, outcomes []admin.Outcome) *view 
 		Outcomes      []admin.Outcome
 		Changed       []admin.Event
 		Tone, Warning string
-	}{append(unfinished, finished...), p.Changed, tone, summary.AuditWarning()}}
+	}{append(unfinished, finished...), changed, tone, summary.AuditWarning()}}
 }
