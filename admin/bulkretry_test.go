@@ -170,8 +170,8 @@ func TestCSVHasTheTotalsAfterTheOtherColumns(t *testing.T) {
 	entry := admin.LogEntry{Action: admin.BulkRetry, Result: admin.RetryFinished, Totals: &deliverylog.RetryTotals{Selected: 57, Succeeded: 29, Failed: 8, Skipped: 20}}
 	var got strings.Builder
 	err := admin.ExportDecisions(&got, func(yield func([]admin.LogEntry, error) bool) { yield([]admin.LogEntry{entry}, nil) })
-	const want = "at,action,route,key,who,reason,digest,result,selected,succeeded,scheduled,not_sent,failed,skipped,already_done\n" +
-		"0001-01-01T00:00:00Z,bulk-retry,,,,,,finished,57,29,0,0,8,20,0\n"
+	const want = "at,action,route,key,who,reason,digest,result,selected,succeeded,scheduled,not_sent,failed,skipped,already_done,stopped_by\n" +
+		"0001-01-01T00:00:00Z,bulk-retry,,,,,,finished,57,29,0,0,8,20,0,\n"
 	if err != nil || got.String() != want {
 		t.Errorf("got %q and %v, want %q", &got, err, want)
 	}

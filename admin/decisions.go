@@ -178,7 +178,7 @@ func ExportDecisions(w io.Writer, pages iter.Seq2[[]LogEntry, error]) error {
 	return nil
 }
 
-var totalsColumns = []string{"selected", "succeeded", "scheduled", "not_sent", "failed", "skipped", "already_done"}
+var totalsColumns = []string{"selected", "succeeded", "scheduled", "not_sent", "failed", "skipped", "already_done", "stopped_by"}
 
 // totalsCells returns a cell for each of totalsColumns. They are empty if t is nil.
 func totalsCells(t *deliverylog.RetryTotals) (cells []string) {
@@ -188,5 +188,5 @@ func totalsCells(t *deliverylog.RetryTotals) (cells []string) {
 	for _, n := range []int{t.Selected, t.Succeeded, t.Scheduled, t.NotSent, t.Failed, t.Skipped, t.AlreadyDone} {
 		cells = append(cells, strconv.Itoa(n))
 	}
-	return cells
+	return append(cells, inertCell(t.StoppedBy))
 }

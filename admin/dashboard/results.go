@@ -25,8 +25,8 @@ const (
 type result struct {
 	id   string
 	show screen
-	done chan struct{}      // closed when the action has ended
-	stop context.CancelFunc // stops the action before its next event
+	done chan struct{}           // closed when the action has ended
+	stop context.CancelCauseFunc // stops the action before its next event
 }
 
 func (r *result) url() string { return link("/result", "id", r.id) }
@@ -64,7 +64,7 @@ func (rs *results) findLocked(id string) *result {
 
 // keep adds the result of an action that has ended.
 func (rs *results) keep(show screen) *result {
-	r := &result{id: rand.Text(), show: show, done: make(chan struct{}), stop: func() {}}
+	r := &result{id: rand.Text(), show: show, done: make(chan struct{}), stop: func(error) {}}
 	rs.finish(r)
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
@@ -83,12 +83,12 @@ func (rs *results) start(id string, show screen, work func(context.Context)) *re
 	if rs.closed || len(rs.runningLocked()) >= maxConcurrent {
 		return nil
 	}
-	ctx, stop := context.WithCancel(context.Background())
+	ctx, stop := context.WithCancelCause(context.Background())
 	r := &result{id: id, show: show, done: make(chan struct{}), stop: stop}
 	rs.addLocked(r)
 	go func() { // shutDown waits for r.done
 		defer rs.finish(r)
-		defer stop()
+		defer stop(nil)
 		work(ctx)
 	}()
 	return r
@@ -137,7 +137,7 @@ func (rs *results) shutDown(ctx context.Context) error {
 	running := rs.runningLocked()
 	rs.mu.Unlock()
 	for _, r := range running {
-		r.stop()
+		r.stop(nil)
 	}
 	for _, r := range running {
 		select {
@@ -181,7 +181,7 @@ func (h *handler) stop(_ context.Context, v *visit) (*view, error) {
 	if r == nil {
 		return v.lookElsewhere(), nil
 	}
-	r.stop()
+	r.stop(admin.StoppedBy(v.who()))
 	select {
 	case <-r.done:
 	case <-time.After(quickDecision):

@@ -10,6 +10,9 @@ import (
 func RetryEnding(e admin.LogEntry) string {
 	if e.Totals != nil && e.Result != admin.RetryStarted {
 		text := Sentence(Summary{Counts: e.Totals.Counts}.String())
+		if who := e.Totals.StoppedBy; who != "" && e.Result == admin.RetryInterrupted {
+			return text + " " + Sentence("It was stopped by "+who)
+		}
 		if why := e.Result.WhyStopped(); why != "" {
 			text += " " + Sentence("It stopped because "+why)
 		}

@@ -158,7 +158,7 @@ func (p *program) printDecisions(pages iter.Seq2[[]admin.LogEntry, error]) error
 	}
 	err := writeTable(p.stdout, rows)
 	for _, e := range unfinished {
-		fmt.Fprintf(p.stderr, "%s at %s: %s\n", e.Action, e.At.UTC().Format(lastSeenLayout), display.RetryEnding(e))
+		fmt.Fprintf(p.stderr, "%s at %s: %s\n", e.Action, e.At.UTC().Format(lastSeenLayout), printable(display.RetryEnding(e)))
 	}
 	if len(unfinished) > 0 {
 		fmt.Fprintln(p.stderr, p.siteOf(p.searched).InText("to see what is left, run `oncegate events list --status unfinished`"))
