@@ -27,7 +27,8 @@ func advice(word string) string {
 	switch outcome.Result(word) {
 	case outcome.Unverified:
 		return "The signature is missing, wrong or expired. If the requests come from the provider, check " +
-			"whether the secret was rotated and whether this host's clock is correct. Follow the route's advice on the overview before you change a secret."
+			"whether the secret was rotated and whether the clock of the server that rejected them is correct. " +
+			"Follow the route's advice on the overview before you change a secret."
 	case outcome.Unkeyed:
 		return "The sender is genuine, but the route's key rule found no event ID. A new type of " +
 			"event may need a handshake rule or a different key rule."

@@ -2,6 +2,7 @@ package dashboard
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
@@ -30,7 +31,11 @@ func TestReplicasBehindOneAddress(t *testing.T) {
 	tb.waitFor("1 unverified on connect in the last 24 hours These deliveries reached the app, but enforce mode would have rejected them.")
 	testenv.EventuallyWithin(t, waitLimit, "the third replica to publish its counts", func() bool { return strings.Contains(string(one.report()), "would_reject") })
 	doomed.Kill(t)
-	tb.shows("Last from 127.0.0.1, status 500") // only the killed replica saw this delivery
+	host, err := os.Hostname()
+	if err != nil {
+		t.Fatal(err)
+	}
+	tb.shows("Last on " + host + ", from 127.0.0.1, status 500") // only the killed replica saw this delivery
 	tb.check()
 	tb.follow("Routes")
 	tb.shows("Enforcing would have rejected 1")
