@@ -12,7 +12,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/kubernetes/pkg/api/legacyscheme"
-	podutil "k8s.io/kubernetes/pkg/api/pod"
 	"k8s.io/kubernetes/pkg/apis/apps"
 	_ "k8s.io/kubernetes/pkg/apis/apps/install" // registers kinds, defaults and conversions
 	appsvalidation "k8s.io/kubernetes/pkg/apis/apps/validation"
@@ -40,13 +39,13 @@ func Validate(object runtime.Object) error {
 		if err := legacyscheme.Scheme.Convert(o, d, nil); err != nil {
 			return err
 		}
-		errs = appsvalidation.ValidateDeployment(d, podutil.GetValidationOptionsFromPodTemplate(&d.Spec.Template, nil))
+		errs = appsvalidation.ValidateDeployment(d, corevalidation.GetValidationOptionsFromPodTemplate(&d.Spec.Template, nil))
 	case *appsv1.StatefulSet:
 		s := new(apps.StatefulSet)
 		if err := legacyscheme.Scheme.Convert(o, s, nil); err != nil {
 			return err
 		}
-		errs = appsvalidation.ValidateStatefulSet(s, appsvalidation.StatefulSetValidationOptions{}, podutil.GetValidationOptionsFromPodTemplate(&s.Spec.Template, nil))
+		errs = appsvalidation.ValidateStatefulSet(s, appsvalidation.StatefulSetValidationOptions{}, corevalidation.GetValidationOptionsFromPodTemplate(&s.Spec.Template, nil))
 	case *batchv1.Job:
 		one := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: o.Name, Labels: o.Spec.Template.Labels, Annotations: o.Spec.Template.Annotations}, Spec: o.Spec.Template.Spec}
 		return Validate(one)
@@ -55,7 +54,7 @@ func Validate(object runtime.Object) error {
 		if err := legacyscheme.Scheme.Convert(o, p, nil); err != nil {
 			return err
 		}
-		errs = corevalidation.ValidatePodCreate(p, podutil.GetValidationOptionsFromPodSpecAndMeta(&p.Spec, nil, &p.ObjectMeta, nil))
+		errs = corevalidation.ValidatePodCreate(p, corevalidation.GetValidationOptionsFromPodSpecAndMeta(&p.Spec, nil, &p.ObjectMeta, nil))
 	case *corev1.Service:
 		s := new(core.Service)
 		if err := legacyscheme.Scheme.Convert(o, s, nil); err != nil {
