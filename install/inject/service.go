@@ -189,7 +189,26 @@ func (e *editor) backend(from *manifest, name, port string) backend {
 		}
 		return backend{name: service.String(), sidecar: true}
 	}
-	return backend{name: fmt.Sprintf("port %s of Service/%s", port, name)}
+	other := backend{name: fmt.Sprintf("port %s of Service/%s", port, name)}
+	if e.checking {
+		other.name += ", " + e.whyNotSidecar(service, isPort)
+	}
+	return other
+}
+
+// whyNotSidecar returns a clause that explains why a port of a Service, which may be nil, does not reach the sidecar.
+func (e *editor) whyNotSidecar(service *manifest, isPort func(servicePort) bool) string {
+	if service == nil {
+		return "which is not in the input"
+	}
+	i := slices.IndexFunc(service.Spec.Ports, isPort)
+	switch {
+	case i < 0:
+		return "which has no such port"
+	case !slices.ContainsFunc(e.chosen, service.selects):
+		return "whose selector does not match the app's pods"
+	}
+	return "whose targetPort is " + service.Spec.Ports[i].target()
 }
 
 // checkSelector returns an error if the twin of the app's Service would select a pod in which

@@ -98,12 +98,18 @@ func (e *editor) checkOutcome(t target, result *outcome) error {
 // notRouted explains that t does not reach the app, and where it goes on the given hosts.
 func (e *editor) notRouted(t target, result *outcome, hosts []string) error {
 	var b strings.Builder
-	fmt.Fprintf(&b, "no Ingress or HTTPRoute in the input sends %s to port %d of the app's pods, so %s would not be protected\n\n", t, e.AppPort, t.owner)
+	port := e.AppPort
+	advice := "If that is a proxy that calls the app's Service, use --whole-site. Otherwise check the path, upstream and --workload."
+	if e.checking {
+		port = sidecarPort
+		advice = "Correct the rule or its Service. If that is a proxy that calls the sidecar, name the rule's resource with --skip."
+	}
+	fmt.Fprintf(&b, "no Ingress or HTTPRoute in the input sends %s to port %d of the app's pods, so %s would not be protected\n\n", t, port, t.owner)
 	for _, host := range hosts {
 		fmt.Fprintf(&b, "On %s, %s.\n", cmp.Or(host, "every host"), result.elsewhere[host])
 	}
 	if len(hosts) > 0 {
-		b.WriteString("If that is a proxy that calls the app's Service, use --whole-site. Otherwise check the path, upstream and --workload.")
+		b.WriteString(advice)
 		return errors.New(b.String())
 	}
 	b.WriteString("If you have such a resource, pass it too, and check that it serves the path.\n")
@@ -175,6 +181,8 @@ func (e *editor) describeRoute(resource *manifest, hosts []string, t target, app
 	where := cmp.Or(strings.Join(hosts, ", "), "every host")
 	line := fmt.Sprintf("%s: sends %s on %s to Service/%s", resource, t, where, app.webhookServiceName())
 	switch {
+	case e.checking: // the user names the Service, and app may be the one that was meant for webhooks
+		line = fmt.Sprintf("%s: sends %s on %s to a Service that targets port %d; %s targets the app's port %d", resource, t, where, sidecarPort, app, e.AppPort)
 	case isPrefix:
 		line += "; pages below that path now pass through the sidecar too"
 	case len(t.query) > 0:
