@@ -63,13 +63,14 @@ type editor struct {
 	report Report
 	// checking is true in Check. The user has then written the rules that reach the sidecar.
 	checking bool
+	finished map[step]bool
 }
 
 // Run reads YAML manifests from in, changes them and writes them to out. If they cannot be
 // changed safely, it returns an error and writes nothing. Running it on its own output
 // changes nothing more.
 func Run(in io.Reader, out io.Writer, o Options) (_ Report, err error) {
-	e := &editor{Options: o}
+	e := &editor{Options: o, finished: map[step]bool{}}
 	if e.config, err = e.loadConfig(nil); err != nil {
 		return Report{}, err
 	}

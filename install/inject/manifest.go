@@ -16,6 +16,8 @@ import (
 // A manifest is the YAML node of a resource, with the fields that this package needs.
 type manifest struct {
 	node *yaml.Node
+	// selected caches the result of selectedBy for a Service.
+	selected *[]*manifest
 
 	Kind     string
 	Metadata metadata

@@ -13,8 +13,9 @@ import (
 // app's Service. It may route to the Service, like Traefik's IngressRoute or Istio's
 // VirtualService, or protect it, like a policy for a Gateway's backend.
 func (e *editor) checkOtherRouters() error {
+	apps := e.appServices()
 	for _, m := range e.others {
-		for _, app := range e.appServices() {
+		for _, app := range apps {
 			if !e.skips(m) && m.refersTo(app, find(m.node, "spec"), false) {
 				return &doubt{resource: m, app: app, reason: "refers to " + app.String() + ", and inject cannot change that kind of resource",
 					remedy: fmt.Sprintf("If it configures that Service or grants access to it, add one for Service/%s too, or webhooks can fail.\n"+

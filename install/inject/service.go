@@ -30,8 +30,13 @@ func (e *editor) portsTo(service *manifest, podPort int) []servicePort {
 	})
 }
 
+// selectedBy returns the workloads that a Service selects. It remembers the result, so the pods'
+// labels must not change after the first call.
 func (e *editor) selectedBy(service *manifest) []*manifest {
-	return filter(e.manifests, service.selects)
+	if service.selected == nil {
+		service.selected = new(filter(e.manifests, service.selects))
+	}
+	return *service.selected
 }
 
 // appServices returns the Services that target the app in a pod with the sidecar.
@@ -41,9 +46,10 @@ func (e *editor) appServices() []*manifest {
 
 // webWorkloads returns the chosen workloads that receive a Service's requests for the app.
 func (e *editor) webWorkloads() []*manifest {
+	services := e.ofKind("Service")
 	return filter(e.chosen, func(w *manifest) bool {
-		return slices.ContainsFunc(e.ofKind("Service"), func(s *manifest) bool {
-			return s.selects(w) && slices.ContainsFunc(s.Spec.Ports, func(p servicePort) bool { return e.servesApp(w, p) })
+		return slices.ContainsFunc(services, func(s *manifest) bool {
+			return slices.Contains(e.selectedBy(s), w) && slices.ContainsFunc(s.Spec.Ports, func(p servicePort) bool { return e.servesApp(w, p) })
 		})
 	})
 }
@@ -182,8 +188,8 @@ func (e *editor) backend(from *manifest, name, port string) backend {
 	case slices.ContainsFunc(e.portsTo(service, e.AppPort), isPort):
 		return backend{name: service.String(), app: service}
 	case slices.ContainsFunc(e.portsTo(service, sidecarPort), isPort):
-		for _, app := range e.appServices() {
-			if app.webhookServiceName() == name {
+		for _, app := range e.ofKind("Service") {
+			if app.webhookServiceName() == name && len(e.portsTo(app, e.AppPort)) > 0 {
 				service = app
 			}
 		}

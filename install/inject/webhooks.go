@@ -42,7 +42,7 @@ func (e *editor) routeWebhooks() error {
 }
 
 func (e *editor) routeTargets(targets []target) error {
-	if err := e.checkOtherRouters(); err != nil {
+	if err := e.once("other routers", e.checkOtherRouters); err != nil {
 		return err
 	}
 	for _, t := range targets {
