@@ -11,6 +11,10 @@ import (
 type gitTeam struct {
 	*site
 	checkChart, status, show, markDone string
+	// These are the guide's lines for a pod, the container that runs PHP, a worker's container and oncegate.yaml.
+	includes, agent, worker, claims string
+
+	helmFlags string
 }
 
 const adminToken = "token_of_alice_in_the_cluster_tests"
@@ -78,10 +82,13 @@ func (g *gitTeam) revert() {
 	g.sync()
 }
 
-// sync runs the guide's check, as CI would, and deploys the chart.
+// sync runs the guide's check, as CI would, and deploys the chart. The check must print no warning.
 func (g *gitTeam) sync() {
 	g.t.Helper()
-	g.run(g.checkChart + "helm upgrade --install shop ./shop -f production.yaml")
+	if g.checkChart != "" {
+		g.wantOutput(g.checkChart, ", 0 warnings")
+	}
+	g.run("helm upgrade --install shop ./shop -f production.yaml " + g.helmFlags)
 }
 
 // operator returns a script that runs an oncegate command on a machine outside the cluster.
@@ -98,24 +105,26 @@ func (g *gitTeam) awaitProbe(want string) {
 
 // addTemplates makes the guide's changes to the chart.
 func (g *gitTeam) addTemplates() {
-	var createSecret, writeConfig, copyFiles, values, includes, service, path string
+	var createSecret, writeConfig, copyFiles, values, service, path string
 	g.readSection("Before you start", &createSecret, &writeConfig)
 	g.readSection("Your own chart", &copyFiles, &g.checkChart)
-	g.readBlocks("yaml", "Your own chart", &values, &includes, &service, &path)
+	g.readBlocks("yaml", "Your own chart", &values, &g.includes, &service, &path, &g.agent, &g.claims, &g.worker)
 	g.run(createSecret + writeConfig + copyFiles)
 	g.append(production, values+"    ONCEGATE_TERMINATION_GRACE_PERIOD: 80s\n    ONCEGATE_DRAIN_TIMEOUT: 25s\n")
 
-	include := func(field string) string {
-		return regexp.MustCompile(`(?m)^ +` + field + `:\n.*\n`).FindString(includes)
-	}
 	for field, value := range map[string]string{"annotations": "podAnnotations", "volumes": "volumes"} {
 		with := "      {{- with .Values." + value + " }}\n"
-		g.edit(deployment, with+"      "+field+":\n", include(field)+with)
+		g.edit(deployment, with+"      "+field+":\n", g.include(field)+with)
 	}
-	g.edit(deployment, "      labels:\n", include("labels"))
-	g.edit(deployment, "      containers:\n", include("initContainers")+"      containers:\n")
+	g.edit(deployment, "      labels:\n", g.include("labels"))
+	g.edit(deployment, "      containers:\n", g.include("initContainers")+"      containers:\n")
 	g.write("shop/templates/webhooks.yaml", service)
 	g.edit("shop/templates/ingress.yaml", "        paths:\n", "        paths:\n"+path)
+}
+
+// include returns the guide's lines for a field of the pod.
+func (g *gitTeam) include(field string) string {
+	return regexp.MustCompile(`(?m)^ +` + field + `:\n.*\n`).FindString(g.includes)
 }
 
 // giveAccess follows the guide's section on operating without exec.

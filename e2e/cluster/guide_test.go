@@ -41,7 +41,8 @@ func (s *site) readBlocks(language, heading string, steps ...*string) {
 		"whsec_...", firstSecret,
 		"postgres://oncegate:PASSWORD@postgres.example/oncegate", s.storeURL("postgres"),
 		"https://shop.example", s.url(),
-		"https://oncegate.corp.example", s.adminURL(),
+		"--admin https://oncegate.corp.example", "--admin "+s.adminURL(),
+		"https://oncegate.corp.example", "https://admin."+s.host,
 		"https://hooks.slack.com/services/...", "http://"+s.tools+":8000",
 		"\noncegate doctor", "\noutside oncegate doctor",
 	).Replace(section)

@@ -12,7 +12,7 @@ build_image() {
 # This uses the last stage of the real Dockerfile. The earlier stages need a registry.
 build_oncegate_image() {
 	local context=$work/images/oncegate
-	mkdir -p "$context"/{files/out/state,libraries}
+	mkdir -p "$context"/{files/out/state/oncegate,libraries}
 	(cd "$repository" && scripts/copy-php "$context/files/out/php")
 	cp "$work/bin/oncegate" "$context/files/out"
 	install -D -m 644 -t "$context/files/out/doc" "$repository"/{LICENSE,THIRD_PARTY_LICENSES}
@@ -24,18 +24,19 @@ build_oncegate_image() {
 	} | build_image oncegate 0.1.0
 }
 
-# One image contains Laravel, PHP-FPM, nginx, PostgreSQL and the load generator.
+# One image contains Laravel, PHP, PHP-FPM, nginx, PostgreSQL and the load generator.
 build_shop_image() {
 	local root=$work/images/shop/root fpm=(/usr/sbin/php-fpm*) postgres=(/usr/lib/postgresql/*) extensions
 	extensions=$(php -r 'echo ini_get("extension_dir");')
-	local files=("$extensions"/{opcache,ctype,mbstring,pdo,pdo_pgsql,tokenizer}.so
+	local files=("$extensions"/{opcache,ctype,mbstring,pdo,pdo_pgsql,posix,tokenizer}.so
 		"${postgres[-1]}"/{bin/{initdb,pg_ctl,postgres,psql},lib/{dict_snowball,plpgsql}.so})
-	mkdir -p "$root"/{bin,tmp,app/{bootstrap/cache,storage,public/folder},etc/nginx/conf.d}
+	mkdir -p "$root"/{bin,tmp,app/{bootstrap/cache,storage,public/folder,vendor},etc/nginx/conf.d}
 	chmod 1777 "$root"/{tmp,app/{bootstrap/cache,storage}}
 	cp -R ../testdata/app "$root"
 	cp -R shop/. "$root"
+	echo "<?php require_once 'Illuminate/autoload.php';" >"$root/app/vendor/autoload.php"
 	cp "$repository/deploy/k8s/examples/laravel/before/default.conf" "$root/etc/nginx/conf.d"
-	cp "$packages/debian/bin/busybox" /usr/sbin/nginx "$work/bin/load" "$root/bin"
+	cp "$packages/debian/bin/busybox" /usr/sbin/nginx /usr/bin/php "$work/bin/load" "$root/bin"
 	cp "${fpm[-1]}" "$root/bin/php-fpm"
 	for applet in sh sleep cp kill; do
 		ln -s busybox "$root/bin/$applet"
@@ -46,7 +47,7 @@ build_shop_image() {
 	build_image shop 42 <<-END
 		FROM scratch
 		COPY root /
-		ENV PATH=/bin:${postgres[-1]}/bin
+		ENV PATH=/bin:${postgres[-1]}/bin PHPRC=/etc
 		STOPSIGNAL SIGQUIT
 		CMD ["php-fpm", "--nodaemonize", "-c", "/etc/php.ini", "--fpm-config", "/etc/php-fpm.conf"]
 	END

@@ -67,7 +67,7 @@ func newSite(t *testing.T) *site {
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Log(s.try(`kubectl get pods; kubectl events --types=Warning | tail; kubectl logs tools --tail=10
-				kubectl logs -l app=shop --all-containers --ignore-errors --prefix`))
+				kubectl logs -l 'app in (shop,worker)' --all-containers --ignore-errors --prefix`))
 		}
 		s.run("kubectl delete namespace $NAMESPACE --timeout=5m")
 	})

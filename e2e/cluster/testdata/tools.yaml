@@ -26,6 +26,7 @@ spec:
       echo "port = 5433" >>/data/store/postgresql.conf
       pg_ctl start -D /data/app
       psql -c "CREATE TABLE effects (event text)"
+      psql -c "CREATE TABLE jobs (id bigserial, queue text, payload text, attempts int, reserved_at int, available_at int, created_at int)"
       pg_ctl start -D /data/store
       while sleep 3600; do :; done
   volumes: [{name: data, emptyDir: {medium: Memory}}]
