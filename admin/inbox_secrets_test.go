@@ -12,7 +12,7 @@ func TestChangedSecretIsReportedOnceReplicasAgree(t *testing.T) {
 	c := &config.Config{Routes: []*config.Route{{Name: "stripe", Scope: "stripe"}}}
 	svc := &Service{Config: func() *config.Config { return c }}
 	replica := func(secretsID string) fleet.Replica {
-		return fleet.Replica{Load: fleet.Load{
+		return fleet.Replica{State: fleet.ReplicaUp, Load: fleet.Load{
 			Own:     map[string]fleet.OwnSignals{"stripe": {SecretsID: secretsID}},
 			Workers: map[string]fleet.Workers{"stripe": {SecretRemoved: true}},
 		}}
