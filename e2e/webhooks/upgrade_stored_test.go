@@ -27,34 +27,42 @@ func TestUpgradeKeepsStoredData(t *testing.T) {
 		writer, reader *harness.Binary
 	}
 	directions, stores := []direction{{"restart", &binary, &binary}}, []string{"SQLite"}
+	handovers := map[string]func(h *handover, t *testing.T, writer, reader *harness.Binary){"events": (*handover).testEvents}
 	if *upgradeFrom != "" {
 		old := binaryOf(t, *upgradeFrom)
 		directions = []direction{{"upgrade", old, &binary}, {"downgrade", &binary, old}}
 		stores = []string{"SQLite", "PostgreSQL", "MariaDB", "Redis"}
+		handovers["app's credentials"] = (*handover).testAppCredentials
+		handovers["large batch"] = (*handover).testLargeBatch
 	}
 	for _, store := range stores {
 		for _, d := range directions {
-			t.Run(store+"/"+d.name, func(t *testing.T) {
-				t.Parallel()
-				h := newHandover(t, store)
-				h.serve(t, d.writer)
-				h.writeEvents(t)
-				decisions := h.decisions(t)
-				h.gate.Stop(t)
-				h.writeJournal(t, d.writer)
-
-				h.serve(t, d.reader)
-				t.Run("audit log", func(t *testing.T) { h.checkAuditLog(t, decisions) })
-				t.Run("journal", h.checkJournal)
-				t.Run("encrypted request", h.checkEncryptedRequest)
-				t.Run("held event", h.checkHeldEvent)
-				t.Run("failed event", h.checkFailedEvent)
-				t.Run("erased events", h.checkErasedEvents)
-				t.Run("request with a token", h.checkToken)
-				t.Run("paused inbox", h.checkPausedInbox)
-			})
+			for name, test := range handovers {
+				t.Run(store+"/"+d.name+"/"+name, func(t *testing.T) {
+					t.Parallel()
+					test(newHandover(t, store), t, d.writer, d.reader)
+				})
+			}
 		}
 	}
+}
+
+func (h *handover) testEvents(t *testing.T, writer, reader *harness.Binary) {
+	h.serve(t, writer)
+	h.writeEvents(t)
+	decisions := h.decisions(t)
+	h.gate.Stop(t)
+	h.writeJournal(t, writer)
+
+	h.serve(t, reader)
+	t.Run("audit log", func(t *testing.T) { h.checkAuditLog(t, decisions) })
+	t.Run("journal", h.checkJournal)
+	t.Run("encrypted request", h.checkEncryptedRequest)
+	t.Run("held event", h.checkHeldEvent)
+	t.Run("failed event", h.checkFailedEvent)
+	t.Run("erased events", h.checkErasedEvents)
+	t.Run("request with a token", h.checkToken)
+	t.Run("paused inbox", h.checkPausedInbox)
 }
 
 // The events of a handover are named for the state in which the writer leaves them.
