@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
+	"io"
+	"os"
 	"os/signal"
+	"path/filepath"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -33,26 +35,44 @@ The copy lacks credentials.key and the delivery log. See docs/guides/stores.md.`
 
 func (p *program) backUp(ctx context.Context, flags *configFlags, file string) error {
 	c, err := configfile.Load(p.find(flags.options(p.env)), configfile.SectionState, configfile.SectionStore)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
+	}
+	dir := filepath.Dir(file)
+	switch _, err := os.Lstat(file); {
 	case !c.Store.IsFile():
 		return errors.New("the store is not SQLite, so back it up with its own tools; see docs/guides/stores.md")
 	case file == "-" && isTerminal(p.stdout):
 		return &usageError{errors.New("a terminal would damage the backup; redirect the output, and pass -T to docker compose exec")}
-	}
-	// Catch signals, so that the unfinished copy is removed.
-	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
-	defer stop()
-	if file == "-" {
-		return stores.WriteBackup(ctx, c.Store.Path, unescaped(p.stdout))
-	}
-	err = stores.Backup(ctx, c.Store.Path, file)
-	if errors.Is(err, fs.ErrExist) {
+	case file == "-":
+		dir = os.TempDir()
+	case err == nil:
 		return fmt.Errorf("%s already exists; choose another name", file)
 	}
+	// Catch signals, so that the unfinished copy is removed.
+	copying, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
+	defer stop()
+	f, err := os.CreateTemp(dir, ".oncegate-unfinished-") // with mode 0600
 	if err != nil {
+		return err
+	}
+	defer os.Remove(f.Name())
+	defer f.Close()
+	if err := stores.Backup(copying, c.Store.Path, f.Name()); err != nil {
 		return fmt.Errorf("cannot write the backup %s: %w", file, err)
+	}
+	if file == "-" {
+		_ = os.Remove(f.Name()) // a broken pipe or a signal can now end the process
+		stop()
+		_, err := io.Copy(unescaped(p.stdout), f)
+		return err
+	}
+	if err := f.Sync(); err != nil {
+		return err
+	}
+	// Unlike Rename, Link does not replace a file that has appeared meanwhile.
+	if err := os.Link(f.Name(), file); err != nil {
+		return fmt.Errorf("%w; on a file system without hard links, pass - and redirect the output", err)
 	}
 	_, err = fmt.Fprintf(p.stdout, "copied %s to %s\n", c.Store.Path, file)
 	return err

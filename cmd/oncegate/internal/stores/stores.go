@@ -9,8 +9,10 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 
 	"oncegate/config"
+	"oncegate/internal/sqliteconn"
 	"oncegate/lock"
 	"oncegate/lock/store/encryption"
 	"oncegate/telemetry/deliverylog/sqllog"
@@ -65,6 +67,24 @@ func checkSQLiteFile(path string) error {
 		return fmt.Errorf("%w; run this as root or as oncegate's user, or query the running oncegate with --admin http://127.0.0.1:9181", err)
 	}
 	return err
+}
+
+// Backup writes a consistent copy of the SQLite store at path into the empty file to. Other processes
+// may use the store meanwhile.
+func Backup(ctx context.Context, path, to string) error {
+	if err := checkSQLiteFile(path); err != nil {
+		return err
+	}
+	to, err := filepath.Abs(to) // SQLite reads a name that starts with "file:" as a URI
+	if err != nil {
+		return err
+	}
+	db, err := sqliteconn.OpenReadOnly(path)
+	if err != nil {
+		return err
+	}
+	_, err = db.ExecContext(ctx, "VACUUM INTO ?", to)
+	return errors.Join(err, db.Close())
 }
 
 // WithExisting opens the configured store, calls do, and closes the store. It never creates
