@@ -18,7 +18,7 @@ WORKDIR /src
 FROM go AS files
 COPY php php
 COPY scripts/copy-php scripts/
-RUN mkdir /out && mkdir -m 700 /out/state && sh scripts/copy-php /out/php
+RUN mkdir -p /out/state && mkdir -m 700 /out/state/oncegate && sh scripts/copy-php /out/php
 COPY LICENSE THIRD_PARTY_LICENSES /out/doc/
 RUN chmod -R u=rwX,go=rX /out/doc
 
@@ -41,7 +41,8 @@ COPY --from=files /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certifica
 # The wrapper for Laravel's queue workers, and the agent.
 COPY --from=files /out/php /usr/share/oncegate
 COPY --from=files /out/doc /usr/share/doc/oncegate
-COPY --from=files --chown=65532:65532 /out/state /var/lib/oncegate
+# COPY keeps the mode only of the directories inside its source.
+COPY --from=files --chown=65532:65532 /out/state /var/lib
 COPY --from=build /out/oncegate /usr/bin/oncegate
 # The proxy and health listeners accept connections from outside the container. The admin
 # listener stays on 127.0.0.1. The image has no /tmp, so SQLite and the demo write their
