@@ -26,33 +26,35 @@ func newContainerSite(t *testing.T, project, trustedProxies string) *site {
 	s.balanced = true
 	s.exec = "docker exec " + s.name
 	s.logs = "docker logs --tail 40 " + s.name
-	database := postgres(t)
-	password, _ := database.User.Password()
-	s.cleanUp(t, "docker rm --force --time 0 "+s.name)
-	s.add(t, "app.env", "TRUSTED_PROXIES="+trustedProxies, "DB_CONNECTION=pgsql", "DB_HOST="+hostIP, "DB_PORT="+database.Port(),
-		"DB_DATABASE="+database.Path[1:], "DB_USERNAME="+database.User.Username(), "DB_PASSWORD="+password)
-	// A podman bridge can change its hardware address when a container joins or leaves it, which
-	// interrupts the other containers. So the site and its one-off instances get a bridge each.
-	s.run(t, fmt.Sprintf("docker network create --disable-dns %s; docker network create --disable-dns %[1]s-one-off", s.name))
-	s.run(t, s.oneOff()+" localhost/base php artisan migrate --force")
+	s.usePostgres(t)
+	s.cleanUp(t, "docker rm --force "+s.name)
+	s.add(t, "app.env", "TRUSTED_PROXIES="+trustedProxies)
+	s.run(t, oneOff+"localhost/base php artisan migrate --force")
 	return s
 }
 
-// oneOff returns the start of a command that runs a short-lived container with the site's variables.
-func (s *site) oneOff() string {
-	return "docker run --rm --env-file app.env --network " + s.name + "-one-off "
+// usePostgres gives a Laravel app a database that outlives its containers.
+func (s *site) usePostgres(t *testing.T) {
+	database := postgres(t)
+	password, _ := database.User.Password()
+	s.add(t, "app.env", "DB_CONNECTION=pgsql", "DB_HOST="+hostIP, "DB_PORT="+database.Port(),
+		"DB_DATABASE="+database.Path[1:], "DB_USERNAME="+database.User.Username(), "DB_PASSWORD="+password)
 }
+
+// oneOff is the start of a command that runs a short-lived container with the site's variables.
+const oneOff = "docker run --rm --env-file app.env "
 
 func (s *site) build(t *testing.T) {
 	t.Helper()
-	s.run(t, "docker build --layers=false --tag "+s.name+" .")
+	s.run(t, "docker build --tag "+s.name+" .")
 }
 
 // deploy replaces the container and its disk. An empty command selects the image's own.
 func (s *site) deploy(t *testing.T, command string, variables ...string) {
 	t.Helper()
-	flags := strings.Join(append([]string{"--env-file app.env --network " + s.name}, variables...), " --env ")
-	s.run(t, fmt.Sprintf("docker run --detach --replace --stop-timeout 30 --name %s --publish %d:8080 %s %[1]s %[4]s", s.name, s.port, flags, command))
+	flags := strings.Join(append([]string{"--env-file app.env"}, variables...), " --env ")
+	s.run(t, fmt.Sprintf("docker stop %s || true; docker rm --force %[1]s", s.name))
+	s.run(t, fmt.Sprintf("docker run --detach --stop-timeout 30 --name %s --publish %d:8080 %s %[1]s %[4]s", s.name, s.port, flags, command))
 }
 
 func TestContainer(t *testing.T) {
@@ -116,7 +118,7 @@ func TestContainer(t *testing.T) {
 			s.deploy(t, "")
 			s.waitFor(t, "docker logs "+s.name+" 2>&1", "webhooks would bypass oncegate")
 			s.waitFor(t, "docker inspect --format '{{.State.Status}}' "+s.name, "exited")
-			wantTexts(t, s.run(t, s.oneOff()+s.name+" php artisan --version"), "Laravel")
+			wantTexts(t, s.run(t, oneOff+s.name+" php artisan --version"), "Laravel")
 
 			s.run(t, "cp "+image+".Dockerfile Dockerfile")
 			s.build(t)
@@ -181,9 +183,9 @@ func TestPaaS(t *testing.T) {
 	s.deploy(t, web)
 	s.wantSamePages(t, allPages)
 	observed := s.wantRuns(t, 2)
-	oneOff := s.oneOff() + s.name + " sh -ec '" + guide["sh"][1] + "'"
-	s.waitFor(t, oneOff, readyToEnforce)
-	wantTexts(t, s.run(t, oneOff), observed.ID)
+	inOneOff := oneOff + s.name + " sh -ec '" + guide["sh"][1] + "'"
+	s.waitFor(t, inOneOff, readyToEnforce)
+	wantTexts(t, s.run(t, inOneOff), observed.ID)
 
 	s.add(t, "app.env", s.notifications(t, guide["ini"][1]), guide["ini"][2])
 	web = strings.TrimPrefix(guide["text"][1], "web: ")
@@ -191,7 +193,7 @@ func TestPaaS(t *testing.T) {
 	s.wantSamePages(t, allPages)
 	wantTexts(t, s.run(t, s.inside(guide["sh"][2])), "fresh", "replay")
 	done := s.wantRuns(t, 1)
-	s.waitFor(t, oneOff, protected)
+	s.waitFor(t, inOneOff, protected)
 	wantTexts(t, s.run(t, s.inside("bin/oncegate doctor")), agentWorks)
 	s.wantNoNotification(t)
 

@@ -1,46 +1,87 @@
-# Functions that start a container engine. They must run in private network, mount and PID
-# namespaces, whose end removes every container, image and firewall rule.
+# Functions that download and start Docker.
 
 work=/run/test
 
-start_engine() {
-	for folder in /run /dev/shm /var/lib /etc/containers /sys/fs/cgroup; do
+# download_docker unpacks Docker from Debian's testing suite, because Debian 12's is too old for
+# Compose. It installs nothing on the machine.
+download_docker() {
+	local dir=$packages/debian mirror
+	[[ ! -e $dir/complete ]] || return 0
+	rm -rf "$dir"
+	mkdir -p "$dir"/{bin,apt/{lists/partial,cache/archives/partial,parts}}
+	mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' 'Created-By: Packages' | grep -v security | sed -n 1p)
+	echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror forky main" >"$dir/apt/sources.list"
+	# An empty status file makes apt download every dependency, including libc.
+	: >"$dir/apt/status"
+	local apt=(apt-get -qq
+		-o "Dir::Etc::sourcelist=$dir/apt/sources.list" -o "Dir::Etc::sourceparts=$dir/apt/parts"
+		-o "Dir::State::lists=$dir/apt/lists" -o "Dir::State::status=$dir/apt/status" -o "Dir::Cache=$dir/apt/cache")
+	"${apt[@]}" update
+	"${apt[@]}" install --yes --download-only --no-install-recommends docker.io docker-cli containerd crun patchelf
+	for package in "$dir"/apt/cache/archives/*.deb; do
+		dpkg --extract "$package" "$dir/root"
+	done
+
+	local libraries=("$dir"/root/usr/lib/*-linux-gnu) loader program
+	loader=$(find "$libraries" -name 'ld-linux-*' -print -quit)
+	local patchelf=("$loader" --library-path "$libraries" "$dir/root/usr/bin/patchelf")
+	for program in docker dockerd docker-proxy containerd containerd-shim-runc-v2 crun; do
+		cp "$(find "$dir/root/usr" -type f -executable -name "$program" -print -quit)" "$dir/bin"
+		"${patchelf[@]}" --print-interpreter "$dir/bin/$program" &>/dev/null || continue # the program is static
+		"${patchelf[@]}" --set-interpreter "$loader" "$dir/bin/$program"
+		"${patchelf[@]}" --force-rpath --set-rpath "$libraries" "$dir/bin/$program"
+	done
+	rm -r "$dir/apt"
+	touch "$dir/complete"
+}
+
+download_compose_and_traefik() {
+	[[ -x $packages/conda/bin/traefik ]] ||
+		micromamba create --quiet --yes --prefix "$packages/conda" --channel conda-forge docker-compose traefik
+}
+
+# isolate keeps Docker from changing the machine. It must run in private namespaces, whose end
+# removes every container, image and firewall rule.
+isolate() {
+	for folder in /run /dev/shm /var/lib; do
 		mount -t tmpfs tmpfs "$folder"
 	done
-	mkdir -p "$work/bin"
-	install -d -m 1777 "$work/tmp"
-	export PATH=$work/bin:$PATH:/usr/sbin TMPDIR=$work/tmp TESTENV_DATA=$work/tmp
-	export DOCKER_HOST=unix://$work/podman.sock DOCKER_CONFIG=$work
-	echo '{}' >"$DOCKER_CONFIG/config.json"
+	for folder in /etc /opt; do
+		mkdir -p "$work$folder"/{upper,work}
+		mount -t overlay -o "lowerdir=$folder,upperdir=$work$folder/upper,workdir=$work$folder/work" overlay "$folder"
+	done
+	mount -t sysfs -o ro sysfs /sys
+	mount -t cgroup2 -o ro cgroup2 /sys/fs/cgroup
+	mount --bind -o ro /proc/sys/kernel /proc/sys/kernel
+	rm -f /etc/resolv.conf
+	echo 'nameserver 127.0.0.1' >/etc/resolv.conf
+	echo '127.0.0.1 localhost' >/etc/hosts
 	ip link set lo up
+}
 
-	echo '{"default": [{"type": "insecureAcceptAnything"}]}' >/etc/containers/policy.json
-	cat >/etc/containers/containers.conf <<-END
-		[containers]
-		cgroups = "disabled"
-		default_ulimits = ["nofile=1024:1024", "nproc=4096:4096"]
-		log_driver = "k8s-file"
-		http_proxy = false
-		[network]
-		network_backend = "netavark"
-		[engine]
-		cgroup_manager = "cgroupfs"
-		events_logger = "file"
-		runtime = "crun"
-		volume_path = "$VOLUMES"
-	END
+start_engine() {
+	export PATH=$work/bin:$packages/debian/bin:$PATH:/usr/sbin TMPDIR=$work/tmp TESTENV_DATA=$work/tmp
+	export DOCKER_HOST=unix:///run/docker.sock DOCKER_CONFIG=$work
+	unset DOCKER_CONTEXT
+	isolate
+	mkdir -p "$work"/{bin,cli-plugins} /var/lib/docker/volumes
+	install -d -m 1777 "$work/tmp"
+	mount --bind "$SCRATCH/volumes" /var/lib/docker/volumes
+	mount --make-shared /var/lib # or Docker hides the volumes under a mount of its own
+	ln -s "$packages/conda/bin/docker-compose" "$work/cli-plugins"
+	echo '{}' | tee "$work/daemon.json" >"$DOCKER_CONFIG/config.json"
 
-	# The guides' commands start with "docker".
-	install /dev/stdin "$work/bin/docker" <<-END
+	# The cgroups are read-only, so containers run without limits.
+	install /dev/stdin "$work/bin/runc" <<-'END'
 		#!/bin/sh
-		[ "\$1" = compose ] || exec podman "\$@"
-		shift
-		exec "$compose/bin/docker-compose" "\$@"
+		exec crun --cgroup-manager=disabled "$@"
 	END
-	export BUILDAH_ISOLATION=chroot BUILDAH_FORMAT=docker STORAGE_DRIVER=overlay
-	podman system service --time 0 "$DOCKER_HOST" &>"$work/podman.log" &
-	until [[ -S $work/podman.sock ]]; do
-		kill -0 $! || { cat "$work/podman.log"; return 1; }
+	dockerd --config-file "$work/daemon.json" --host "$DOCKER_HOST" --storage-driver overlay2 \
+		--exec-opt native.cgroupdriver=cgroupfs --default-cgroupns-mode host --default-ulimit nofile=4096:4096 \
+		--ip6tables=false --default-address-pool base=172.20.0.0/16,size=24 &>"$work/docker.log" &
+	until docker version &>/dev/null; do
+		kill -0 $! || { cat "$work/docker.log"; return 1; }
 		sleep 0.2
 	done
+	docker version --format 'Docker {{.Server.Version}}'
 }

@@ -63,34 +63,47 @@ func (s *site) observeAndEnforce(t *testing.T, operate func(commands string) str
 	apply()
 	s.waitForGate(t)
 	s.wantReplay(t, done)
+}
 
+// stopInAnEmergency follows the guide's last section.
+func (s *site) stopInAnEmergency(t *testing.T, apply func()) {
 	s.replace(t, "oncegate.yaml", "mode: enforce", "mode: off")
 	apply()
 	s.wantTurnedOff(t)
 }
 
+// recreateOncegate is the guide's command for applying a change in Compose.
+const recreateOncegate = "docker compose up -d --force-recreate oncegate\n"
+
+// addOncegateService adds the guide's service to a Compose project, in compose.override.yaml. It
+// returns a function that turns the guide's commands into a script.
+func (s *site) addOncegateService(t *testing.T) (operate func(commands string) string) {
+	guide := readFrameworksGuide(t, "Docker Compose")
+	s.add(t, ".env", s.configureExpress(t, "http://web:8000"))
+	s.add(t, "compose.override.yaml", guide["yaml"][0])
+	s.replace(t, "compose.override.yaml", "9181:9181", fmt.Sprint(s.dashboardPort, ":9181"))
+	// The other commands build the image, which already exists, and start the project.
+	_, function, _ := strings.Cut(guide["sh"][0], "docker compose up -d\n")
+	return func(commands string) string { return function + commands }
+}
+
 func TestExpressInCompose(t *testing.T) {
 	t.Parallel()
-	guide := readFrameworksGuide(t, "Docker Compose")
 	s := newComposeSite(t, "express", "oncegate")
 	s.run(t, up)
 	s.recordAlone(t)
 
-	s.add(t, ".env", s.configureExpress(t, "http://web:8000"))
+	operate := s.addOncegateService(t)
 	s.replace(t, "compose.yaml", `    ports: ["${APP_PORT}:8000"]`+"\n", "")
-	s.add(t, "compose.yaml", strings.TrimPrefix(guide["yaml"][0], "services:\n"))
-	s.replace(t, "compose.yaml", "8000:8080", fmt.Sprint(s.port, ":8080"))
-	_, commands, _ := strings.Cut(guide["sh"][0], "\n") // the image has already been built
-	start, function, _ := strings.Cut(commands, "\n")
-	s.run(t, start)
-
+	s.replace(t, "compose.override.yaml", "8000:8080", fmt.Sprint(s.port, ":8080"))
+	s.run(t, up)
 	s.waitForGate(t)
-	out := s.run(t, function+"oncegate dashboard")
-	link := strings.TrimSpace(out[strings.LastIndex(out, "http://"):])
-	wantTexts(t, s.run(t, "curl --fail --location --cookie '' '"+link+"'"), "stripe")
+	s.wantDashboard(t, operate("oncegate dashboard"))
+	wantTexts(t, s.run(t, operate("oncegate doctor")), "mode 0700") // the image has no chmod
 
-	operate := func(commands string) string { return function + commands }
-	s.observeAndEnforce(t, operate, func() { s.run(t, "docker compose up -d --force-recreate oncegate") })
+	apply := func() { s.run(t, recreateOncegate) }
+	s.observeAndEnforce(t, operate, apply)
+	s.stopInAnEmergency(t, apply)
 }
 
 func TestExpressOnAPaaS(t *testing.T) {
@@ -100,8 +113,7 @@ func TestExpressOnAPaaS(t *testing.T) {
 	s := newSite(t, "express")
 	s.balanced = true
 	s.logs = "docker logs --tail 40 " + s.name
-	s.cleanUp(t, "docker rm --force --time 0 "+s.name)
-	s.run(t, "docker network create --disable-dns "+s.name)
+	s.cleanUp(t, "docker rm --force "+s.name)
 	// Prisma's options would make a plain driver fail.
 	database := postgres(t)
 	database.RawQuery = strings.TrimPrefix(database.RawQuery+"&schema=public&connection_limit=5", "&")
@@ -125,4 +137,5 @@ func TestExpressOnAPaaS(t *testing.T) {
 		return "oncegate() { docker exec --interactive " + s.name + ` bin/oncegate "$@"; }` + "\n" + commands
 	}
 	s.observeAndEnforce(t, operate, func() { deploy(web) })
+	s.stopInAnEmergency(t, func() { deploy(web) })
 }

@@ -27,8 +27,7 @@ import_base() {
 	touch "$root/app/storage/shop.db"
 	DB_DATABASE=$root/app/storage/shop.db php "$root/app/artisan" migrate --force --quiet
 	chown -R 33:33 "$root"/app/{bootstrap/cache,storage}
-	tar -C "$root" -c . | podman import --quiet --change ENV=PATH=/usr/local/go/bin:/usr/local/bin:/bin \
-		--change ENV=GOTOOLCHAIN=local --change WORKDIR=/app - localhost/base
+	tar -C "$root" -c . | docker import --change 'ENV PATH=/usr/local/bin:/bin' --change 'WORKDIR /app' - localhost/base
 }
 
 # install_express FOLDER downloads Express, which needs the network.
@@ -48,26 +47,59 @@ import_node() {
 	copy_libraries "$root" "$root"/bin/{busybox,bash,node}
 	# Debian's Node.js loads some of its own modules from this folder.
 	[[ ! -d /usr/share/nodejs ]] || cp -R --parents /usr/share/nodejs "$root"
-	cp -R "$VOLUMES/express/node_modules" "$root"
-	tar -C "$root" -c . | podman import --quiet --change ENV=PATH=/bin --change WORKDIR=/srv - localhost/node
+	cp -R "$SCRATCH/express/node_modules" "$root"
+	tar -C "$root" -c . | docker import --change 'ENV PATH=/bin' --change 'WORKDIR /srv' - localhost/node
 }
 
-# build_oncegate builds the real Dockerfile with this machine's Go and its caches.
+# import_proxies makes an image with Traefik and Caddy.
+import_proxies() {
+	local root=$work/proxies
+	install -D -t "$root/bin" "$packages/conda/bin/traefik" /usr/bin/caddy
+	copy_libraries "$root" "$root"/bin/*
+	tar -C "$root" -c . | docker import --change 'ENV PATH=/bin HOME=/' - localhost/proxies
+}
+
+# build_earlier_version FOLDER copies and compiles the commit from which the tests upgrade.
+build_earlier_version() {
+	mkdir "$1"
+	git -C "$repository" archive "${UPGRADE_FROM:-535925f2079586a0e9fbce680a7dce0adb162ec6}" | tar -C "$1" -x
+	(cd "$1" && VERSION=earlier scripts/build oncegate)
+}
+
+# build_oncegate TAG FOLDER [BINARY] builds the real Dockerfile in FOLDER with this machine's Go and
+# its caches. It uses buildah, because Docker cannot mount those for a build.
 build_oncegate() {
 	local script=()
-	if [[ -n $binary ]]; then
+	if [[ -n ${3:-} ]]; then
 		echo 'mkdir /out; cp /binary "$1"' >"$work/build"
-		script=(--volume "$binary:/binary:ro" --volume "$work/build:/src/scripts/build:ro")
+		script=(--volume "$3:/binary:ro" --volume "$work/build:/src/scripts/build:ro")
 	fi
-	podman build --quiet --layers=false --tag oncegate:0.1.0 "${script[@]}" \
-		--build-arg "BUILDPLATFORM=linux/$(go env GOARCH)" --from localhost/base --build-arg GOPROXY=off \
+	buildah --log-level error build --quiet --tag "docker.io/library/$1" "${script[@]}" \
+		--build-arg "BUILDPLATFORM=linux/$(go env GOARCH)" --from localhost/golang --build-arg GOPROXY=off \
 		--volume "$(go env GOROOT):/usr/local/go:ro" --volume "$(go env GOMODCACHE):/root/go/pkg/mod" \
-		--volume "$(go env GOCACHE):/root/.cache/go-build" "$repository"
+		--volume "$(go env GOCACHE):/root/.cache/go-build" "$2"
+	buildah push --quiet "$1" "docker-archive:$work/image.tar:$1"
+	docker load --quiet <"$work/image.tar"
+	rm "$work/image.tar"
+}
+
+# import_golang gives buildah an image that replaces Go's.
+import_golang() {
+	local container
+	container=$(buildah from scratch)
+	buildah add --quiet "$container" "$work/base" /
+	buildah config --env PATH=/usr/local/go/bin:/bin --env GOTOOLCHAIN=local "$container"
+	buildah commit --quiet --rm "$container" localhost/golang
 }
 
 build_images() {
+	export BUILDAH_ISOLATION=chroot BUILDAH_FORMAT=docker STORAGE_DRIVER=overlay DOCKER_BUILDKIT=0
 	import_base
 	import_node
-	build_oncegate
-	podman build --quiet --tag nginx testdata/nginx
+	import_proxies
+	import_golang
+	build_oncegate oncegate:0.1.0 "$repository" "$binary"
+	build_oncegate oncegate:earlier "$SCRATCH/earlier" "$SCRATCH/earlier/oncegate"
+	docker build --quiet --tag localhost/nginx testdata/nginx
+	docker tag localhost/node busybox
 }

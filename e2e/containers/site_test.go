@@ -1,6 +1,7 @@
 package containers
 
 import (
+	"context"
 	"crypto/tls"
 	"flag"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"oncegate/e2e/harness"
 	"oncegate/internal/testenv"
@@ -31,7 +33,7 @@ const (
 )
 
 func TestMain(m *testing.M) {
-	engine := flag.Bool("engine", false, "the script named run has started podman")
+	engine := flag.Bool("engine", false, "the script named run has started Docker")
 	flag.Parse()
 	if !*engine {
 		log.Fatal(`run these tests with "make long SUITE=containers"`)
@@ -46,10 +48,12 @@ func TestMain(m *testing.M) {
 
 // A site is a Laravel or Express project next to a clone of this repository.
 type site struct {
-	dir, name string
-	scheme    string
-	port      int  // published on hostIP
-	balanced  bool // clients connect through a load balancer that handles TLS
+	dir, name     string
+	scheme        string
+	host          string // the Host header, if it is not hostIP
+	port          int    // published on hostIP
+	dashboardPort int    // replaces the guides' published port 9181
+	balanced      bool   // clients connect through a load balancer that handles TLS
 	// exec is the start of a command that runs in oncegate's container, and logs prints its log.
 	exec, logs string
 
@@ -64,6 +68,7 @@ var sites atomic.Int32
 // newSite copies a project from testdata. The app's variables are in app.env, and Compose's in .env.
 func newSite(t *testing.T, project string) *site {
 	s := &site{scheme: "http", port: 8000 + int(sites.Add(1))}
+	s.dashboardPort = s.port + 2000
 	s.name = fmt.Sprint(project, s.port)
 	parent := testenv.Dir(t)
 	s.dir = filepath.Join(parent, s.name)
@@ -75,8 +80,8 @@ func newSite(t *testing.T, project string) *site {
 	return s
 }
 
-// containerLogs matches the logs of every site, because podman names them after random IDs.
-const containerLogs = "/var/lib/containers/storage/overlay-containers/*/userdata/ctr.log"
+// containerLogs matches the logs of every site, because Docker names them after random IDs.
+const containerLogs = "/var/lib/docker/containers/*/*-json.log"
 
 // cleanUp runs a command when the test ends, after printing the log of a failed test. The test
 // fails if a container reports a panic.
@@ -137,8 +142,12 @@ func emergencyStop(t *testing.T) string {
 
 // try runs a script in the project's folder.
 func (s *site) try(script string) (string, error) {
-	cmd := exec.Command("bash", "-ec", script)
+	// On a busy machine, the runtime can hang while it creates a container.
+	ctx, cancel := context.WithTimeout(context.Background(), 3*testenv.WaitLimit)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "bash", "-ec", script)
 	cmd.Dir = s.dir
+	cmd.WaitDelay = time.Second
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }
@@ -210,13 +219,14 @@ func (s *site) notifications(t *testing.T, variables string) string {
 	channel := &httptest.Server{Listener: listener, Config: &http.Server{Handler: http.HandlerFunc(record)}}
 	channel.Start()
 	t.Cleanup(channel.Close)
-	// In podman, a container cannot reach its own published port directly.
-	public := s.scheme + "://" + relay(t, fmt.Sprint(hostIP, ":", s.port))
-	return strings.NewReplacer("https://hooks.slack.com", channel.URL, "https://shop.example", public).Replace(variables)
+	return strings.NewReplacer("https://hooks.slack.com", channel.URL, "https://shop.example", s.url()).Replace(variables)
 }
 
 // do sends a request from the client with the given address.
 func (s *site) do(client string, r *http.Request) harness.Response {
+	if s.host != "" {
+		r.Host = s.host
+	}
 	if s.balanced {
 		r.Host = "shop.example"
 		r.Header.Set("X-Forwarded-For", client)
@@ -272,6 +282,15 @@ func (s *site) recordAlone(t *testing.T) {
 		wantTexts(t, s.alone["/link"], "https://")
 	}
 	s.wantRuns(t, 2)
+}
+
+// wantDashboard opens the link that a command prints.
+func (s *site) wantDashboard(t *testing.T, command string) {
+	t.Helper()
+	out := s.run(t, command)
+	link := strings.TrimSpace(out[strings.LastIndex(out, "http://"):])
+	curl := fmt.Sprintf("curl --fail --location --cookie '' --connect-to :9181::%d '%s'", s.dashboardPort, link)
+	wantTexts(t, s.run(t, curl), "stripe")
 }
 
 func (s *site) wantSamePages(t *testing.T, paths []string) {

@@ -1,18 +1,22 @@
+const fs = require("node:fs");
 const express = require("express");
 
-const payments = [];
+// Replicas share this file, which has a line for each run of a handler.
+const ledger = process.env.LEDGER ?? "/tmp/ledger";
+const payments = () => fs.readFileSync(ledger, { encoding: "utf8", flag: "a+" }).split("\n").slice(0, -1);
 
-express()
+const server = express()
   .set("trust proxy", 1)
   .get("/", (request, response) => response.send("shop"))
   .get("/account", (request, response) => response.redirect("/login"))
   .get("/address", (request, response) => response.send(request.ip))
   .get("/link", (request, response) => response.send(`${request.protocol}://${request.host}/ticket`))
-  .get("/payments/:event", (request, response) => response.json(payments.filter((id) => id === request.params.event).length))
-  .post("/stripe/webhook", express.json(), (request, response) => {
-    payments.push(request.body?.id);
+  .get("/payments", (request, response) => response.json(payments()))
+  .get("/payments/:event", (request, response) => response.json(payments().filter((id) => id === request.params.event).length))
+  .post(["/stripe/webhook", "/github/webhook"], express.json(), (request, response) => {
+    fs.appendFileSync(ledger, `${request.body?.id}\n`);
     response.json({ received: true });
   })
   .listen(process.env.PORT ?? 8000, "0.0.0.0");
 
-process.on("SIGTERM", () => process.exit());
+process.on("SIGTERM", () => server.close());
