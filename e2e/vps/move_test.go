@@ -115,6 +115,7 @@ systemctl stop oncegate lock`)
 }
 
 func (m *move) moveFirst(t *testing.T) {
+	m.web1.Run(t, "md5sum /var/lib/oncegate/credentials.key > key.md5")
 	wantTexts(t, m.web1.runSecretly(t, m.command), "Moved the events")
 	deliverTo(t, m.web1, m.done, "replay")
 	deliverTo(t, m.web1, m.resolved, "replay")
@@ -129,6 +130,7 @@ func (m *move) moveFirst(t *testing.T) {
 	m.wantPushes(t, "slow", "slow")
 
 	m.web1.Run(t, guideScripts(t, "After a move")[0]+"if grep -ra cus_fails /var/lib/oncegate/; then exit 1; fi")
+	m.web1.Run(t, "md5sum --check key.md5") // the copied requests may need the key
 	if out := m.web1.runSecretly(t, m.command); strings.Contains(out, "Moving") {
 		t.Error("the same command moved the events again")
 	}

@@ -33,6 +33,10 @@ func TestSecretsAreFollowed(t *testing.T) {
 		t.Parallel()
 		followSecrets(t, release)
 	})
+	t.Run("keys", func(t *testing.T) {
+		t.Parallel()
+		followKeys(t, release)
+	})
 	t.Run("hacked sites", func(t *testing.T) {
 		t.Parallel()
 		f := newVPSShop(t)
@@ -61,7 +65,8 @@ oncegate init --laravel /home/forge/staging --mode enforce --apply`)
 		t.Run(s.name+" without config:cache", s.rotateUncached)
 		t.Run(s.name+" with config:cache", s.rotateCached)
 	}
-	t.Run("a rollback", sites[0].rollBack)
+	t.Run("a rollback", func(t *testing.T) { sites[0].rollBack(t, "true") })
+	t.Run("a rollback after init", func(t *testing.T) { sites[0].rollBack(t, "oncegate init --site shop.example --apply") })
 	t.Run("a secret in the pool or nginx", sites[0].shareSecretWithServer)
 	t.Run("a crash", sites[0].rotateAfterCrashes)
 	t.Run("an upgrade of the package", func(t *testing.T) {
@@ -123,8 +128,8 @@ func (s *rotatingSite) rotateCached(t *testing.T) {
 	s.restartAlone(t, func() { s.wantOnlyNext(t) })
 }
 
-// rollBack deploys a wrong secret with config:cache, and then restores the earlier release's cache.
-func (s *rotatingSite) rollBack(t *testing.T) {
+// rollBack deploys a wrong secret with config:cache, runs a command, and then restores the earlier release's cache.
+func (s *rotatingSite) rollBack(t *testing.T, command string) {
 	cache := "/home/forge/" + s.name + "/bootstrap/cache/config.php"
 	s.artisan(t, "config:cache")
 	s.Run(t, "cp "+cache+" /root/earlier.php")
@@ -134,6 +139,7 @@ func (s *rotatingSite) rollBack(t *testing.T) {
 	s.changeEnv(t)
 	s.artisan(t, "config:cache")
 	s.waitForResult(t, done, s.old, "unverified")
+	s.Run(t, command)
 
 	// A real release has its own path. Here, OPcache could miss a change within one second.
 	s.Run(t, "cp /root/earlier.php "+cache+"; systemctl restart 'php*-fpm.service'")
