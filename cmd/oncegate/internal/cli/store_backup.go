@@ -54,9 +54,10 @@ func (p *program) backUp(ctx context.Context, flags *configFlags, file string) e
 	defer stop()
 	f, err := os.CreateTemp(dir, ".oncegate-unfinished-") // with mode 0600
 	if err != nil {
-		return err
+		return fmt.Errorf("cannot write to the folder %s: %w", dir, errors.Unwrap(err))
 	}
 	defer os.Remove(f.Name())
+	defer os.Remove(f.Name() + "-journal") // SQLite leaves it if the disk is full
 	defer f.Close()
 	if err := stores.Backup(copying, c.Store.Path, f.Name()); err != nil {
 		return fmt.Errorf("cannot write the backup %s: %w", file, err)
