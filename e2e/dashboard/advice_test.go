@@ -3,6 +3,7 @@ package dashboard
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -35,7 +36,7 @@ func TestAdviceAboutASecretKeepsTheWaitingEventsAlive(t *testing.T) {
 	s := &site{t: t, gate: &gate{t: t, Gate: binary.Serve(t, harness.Config{
 		Upstream: app.URL,
 		Top:      fmt.Sprintf("store_timeout: 20s\nadmin_tokens: {ops: {token: %s}}\n", token),
-		Routes:   harness.StripeRoute + "    mode: inbox\n    on_unknown: retry\n    schedule: [1h]\n",
+		Routes:   harness.StripeRoute + "    mode: inbox\n    on_unknown: retry\n    max_unknown_attempts: 0\n    schedule: [3s]\n",
 	})}}
 	waitForEvent := func(key, status string) {
 		t.Helper()
@@ -47,21 +48,21 @@ func TestAdviceAboutASecretKeepsTheWaitingEventsAlive(t *testing.T) {
 		s.gate.deliver(payment("evt_"+status, "1"), "accepted")
 		waitForEvent("evt_"+status, status)
 	}
-	s.gate.deliver(forged(), "unverified")
-	waitForAdvice := func(phrase string) (advice string) {
-		t.Helper()
-		s.waitForStatus(func(text string, _ int) bool {
-			advice = text
-			return strings.Contains(text, phrase)
-		})
-		return advice
-	}
 
-	before, _, _ := strings.Cut(waitForAdvice("give oncegate the new one"), "give oncegate the new one")
-	s.follow(before)
 	s.reconfigure(harness.Secret, "whsec_that_the_provider_has_rolled")
 	repaired.Store(true)
-	s.follow(waitForAdvice("oncegate inbox resume"))
-	waitForEvent("evt_unknown", "done")
-	waitForEvent("evt_pending", "done")
+	before := len(app.Requests())
+	var advice string
+	s.waitForStatus(func(text string, _ int) bool {
+		advice = text
+		return strings.Contains(text, "--re-sign")
+	})
+	if got := app.Requests()[before:]; slices.ContainsFunc(got, func(r *harness.Request) bool { return strings.Contains(string(r.Body), "evt_") }) {
+		t.Error("an event ran without its secret, before it was confirmed")
+	}
+	// The advice says to repeat a command that skips an event.
+	testenv.EventuallyWithin(t, waitLimit, "both events to be done", func() bool {
+		s.follow(advice)
+		return strings.Count(s.gate.cli("events", "list", "--status", "done"), "evt_") == 2
+	})
 }
