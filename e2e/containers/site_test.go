@@ -54,6 +54,8 @@ type site struct {
 	port          int    // published on hostIP
 	dashboardPort int    // replaces the guides' published port 9181
 	balanced      bool   // clients connect through a load balancer that handles TLS
+	// lag is how long a proxy may keep, or begin to use, an outdated list of containers.
+	lag time.Duration
 	// exec is the start of a command that runs in oncegate's container, and logs prints its log.
 	exec, logs string
 
@@ -366,10 +368,15 @@ func (s *site) wantRejected(t *testing.T, client string, status int) {
 func (s *site) waitForGate(t *testing.T) {
 	t.Helper()
 	s.waitForPages(t)
+	lastFailure := time.Now()
 	testenv.Eventually(t, "oncegate responds", func() bool {
 		r, _ := http.NewRequest(http.MethodOptions, s.url()+"/oncegate-ping", nil)
 		r.Header.Set("Oncegate-Probe", "ping")
-		return s.do(providerIP, r).Result() == "probe"
+		if s.do(providerIP, r).Result() != "probe" {
+			lastFailure = time.Now()
+			return false
+		}
+		return time.Since(lastFailure) >= s.lag
 	})
 }
 
