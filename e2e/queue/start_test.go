@@ -70,6 +70,19 @@ func TestHorizon(t *testing.T) {
 	f.want(ledger, "a a:failed a:failed a:failed")
 }
 
+func TestHorizonStartsWhileTheStoreIsDown(t *testing.T) {
+	store := testenv.Redis(t)
+	f := servedLaravelFixture(t, "database", jobs+"\nnamespace: shop\nstore: "+store.URL)
+	f.extend(fakeHorizon)
+	f.run(`dispatch(new Job('a')); dispatch(new Job('b'));`)
+	worker, resume := f.pauseAt("a written", noTimeout)
+	store.Kill(t)
+	resume()
+	awaitOutput(t, worker, "taking no jobs") // oncegate has noticed the outage
+
+	f.wantExit(f.start("php", f.artisan, "horizon"), 0, "the store is unavailable", f.artisan+"' horizon:work")
+}
+
 func (f *laravelFixture) doctor() *testenv.Process {
 	check(f.t, os.RemoveAll(f.dir+"/share"))
 	check(f.t, os.CopyFS(f.dir+"/share", os.DirFS(phpFile(f.t, "")))) // where the app's user can read it

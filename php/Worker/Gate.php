@@ -75,6 +75,12 @@ final class Gate
         return !$this->waiting;
     }
 
+    /** Returns whether oncegate has reported its scopes, which it does even while its store is down. */
+    public function hasResponded(): bool
+    {
+        return $this->scopes !== null;
+    }
+
     /** Returns a scope's settings, or null if the scope does not exist. */
     public function scope(string $name): ?array
     {
