@@ -2,6 +2,8 @@
 
 return [
     'default' => 'database',
-    'connections' => ['database' => ['driver' => 'database', 'table' => 'jobs', 'queue' => 'default', 'retry_after' => 90]],
+    'connections' => [
+        'database' => ['driver' => 'database', 'table' => 'jobs', 'queue' => 'default', 'retry_after' => 90],
+    ],
     'failed' => ['driver' => 'null'],
 ];

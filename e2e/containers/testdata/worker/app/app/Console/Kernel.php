@@ -20,6 +20,6 @@ class Kernel extends ConsoleKernel
                 }
             });
         });
-        $this->command('shop:backlog', fn () => $this->line('backlog='.Queue::size()));
+        $this->command('shop:backlog', fn () => $this->line('backlog=' . Queue::size()));
     }
 }
