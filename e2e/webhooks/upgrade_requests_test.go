@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+	"time"
 
 	"oncegate/e2e/harness"
 	"oncegate/internal/testenv"
@@ -119,7 +120,8 @@ func (h *handover) testLargeBatch(t *testing.T, writer, reader *harness.Binary) 
 	h.serve(t, reader)
 	wantAll("held")
 	harness.WantRetryLater(t, h.send(t, "/batch", batch.Delivery()), "held")
-	h.run(t, "events retry --yes --reason=repaired --scope batch --status held")
+	time.Sleep(2 * time.Second) // longer than --until
+	h.run(t, "events retry --yes --reason=repaired --scope batch --status held --until 1s")
 	wantAll("done")
 	harness.WantSuccess(t, h.send(t, "/batch", batch.Delivery()), "replay")
 	h.wantRuns(t, batch, 2)
