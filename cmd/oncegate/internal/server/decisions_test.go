@@ -59,6 +59,7 @@ type history struct {
 	killed bool
 	// decisions counts the decisions, so that each has its own reason.
 	decisions int
+	decidedAt time.Time // when the latest decision was confirmed
 	// announced has, for each event that the operator expects to be sent from the store, the events
 	// that its request may contain.
 	announced map[string][]string
@@ -354,6 +355,7 @@ func (h *history) decide() {
 	before := len(h.received(0))
 	h.announce(plan)
 	h.decisions++
+	h.decidedAt = time.Now()
 	d.Reason = fmt.Sprint("decision ", h.decisions)
 	replica := slices.Index(h.replicas[:], r)
 	outcomes, killed := h.apply(r, d)
@@ -423,6 +425,20 @@ func plannedRequest(plan *admin.Plan, s *admin.Step) (events []string, blocked b
 	return events, blocked
 }
 
+// storedBatch is like plannedRequest, but includes the siblings that are not sent. The request takes
+// their locks too, and a done one's own retry can fail.
+func storedBatch(plan *admin.Plan, s *admin.Step) []string {
+	events, _ := plannedRequest(plan, s)
+	for _, other := range plan.Steps {
+		if other.Digest == s.Digest || other.Digest == s.With {
+			for _, sibling := range other.Batch {
+				events = append(events, sibling.Key)
+			}
+		}
+	}
+	return events
+}
+
 func isRepeated(plan *admin.Plan, event string) bool {
 	return slices.ContainsFunc(plan.Steps, func(s admin.Step) bool {
 		return slices.ContainsFunc(s.Batch, func(b admin.Sibling) bool { return b.Key == event && b.Fate == admin.FateRepeated })
@@ -472,8 +488,8 @@ func (h *history) checkOutcomes(plan *admin.Plan, outcomes []admin.Outcome, befo
 	for i := range plan.Steps {
 		step, o := &plan.Steps[i], &outcomes[i]
 		attempted := slices.Contains(h.sent(before), step.Key)
-		planned, _ := plannedRequest(plan, step)
-		siblingFailed := slices.ContainsFunc(outcomes, func(other admin.Outcome) bool { return other.Failed() && slices.Contains(planned, other.Key) })
+		batch := storedBatch(plan, step)
+		siblingFailed := slices.ContainsFunc(outcomes, func(other admin.Outcome) bool { return other.Failed() && slices.Contains(batch, other.Key) })
 		switch {
 		case !o.Applied() && siblingFailed:
 			// An earlier request of this retry has changed a sibling, so the approval is outdated.
@@ -510,12 +526,22 @@ func (h *history) checkSent(plan *admin.Plan, step *admin.Step, before int) {
 		}
 	}
 	// If an earlier request hangs, its lock keeps the others out.
-	if h.setup.lock && h.behavior == appHangs {
+	if h.setup.lock && (h.behavior == appHangs || slices.ContainsFunc(storedBatch(plan, step), h.lockedAfter503)) {
 		return
 	}
 	if i := slices.IndexFunc(events, missing); i >= 0 {
 		h.t.Fatalf("the retry of %s planned to send %v, but the app did not receive %s", step.Key, events, events[i])
 	}
+}
+
+// lockedAfter503 reports whether a stored request about the event's order has got a 503, and has kept
+// the order's lock during the latest decision. It does so for app_limit.
+func (h *history) lockedAfter503(event string) bool {
+	sameOrder := func(other string) bool { return orderOf(other) == orderOf(event) }
+	return slices.ContainsFunc(h.received(0), func(req appRequest) bool {
+		recent := req.at.Add(siteAppLimit).After(h.decidedAt)
+		return req.stored && req.behavior == http.StatusServiceUnavailable && recent && slices.ContainsFunc(req.events, sameOrder)
+	})
 }
 
 func (h *history) probeAnyEvent() {

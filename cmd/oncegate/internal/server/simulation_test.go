@@ -90,6 +90,7 @@ type appRequest struct {
 	delivery *sentDelivery // the delivery with which the request arrived at oncegate
 	stored   bool          // that delivery had ended, so the request came from the store
 	behavior appBehavior
+	at       time.Time
 }
 
 // A sentDelivery is an entry in the sender's list of responses.
@@ -292,6 +293,9 @@ type siteEvent struct {
 	Order int    `json:"order"`
 }
 
+// orderOf returns the order that an event is about.
+func orderOf(event string) int { return int(event[len(event)-1]) % 3 }
+
 type siteBody struct {
 	Events []siteEvent `json:"events"`
 }
@@ -306,7 +310,7 @@ func (s *site) receive(req *forward.Request, behavior appBehavior) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	received := appRequest{delivery: s.deliveries[number], stored: s.deliveries[number].ended, behavior: behavior}
+	received := appRequest{delivery: s.deliveries[number], stored: s.deliveries[number].ended, behavior: behavior, at: time.Now()}
 	for _, e := range body.Events {
 		received.events = append(received.events, e.ID)
 	}
@@ -326,7 +330,7 @@ func (s *site) setApp(b appBehavior) {
 func (s *site) deliver(r *replica, events ...string) *sentDelivery {
 	var content siteBody
 	for _, id := range events {
-		content.Events = append(content.Events, siteEvent{ID: id, Order: int(id[len(id)-1]) % 3})
+		content.Events = append(content.Events, siteEvent{ID: id, Order: orderOf(id)})
 	}
 	body, err := json.Marshal(content)
 	s.check(err)
