@@ -52,6 +52,8 @@ func newRedis(dir, name string, directives []string) (*RedisServer, error) {
 		"appendonly yes",
 		"appendfsync always",
 		"maxmemory-policy noeviction",
+		// By default, a replica that is writing its first AOF after a sync ignores SIGTERM.
+		"shutdown-on-sigterm force",
 	}, directives...)
 	file := dir + "/redis.conf"
 	if err := os.WriteFile(file, []byte(strings.Join(conf, "\n")+"\n"), 0o644); err != nil {

@@ -67,6 +67,29 @@ func TestRedisPauseKillStart(t *testing.T) {
 	}
 }
 
+// A replica is in this state for a moment after each full sync, so a test can end in it.
+func TestRedisStopsWhileItWritesItsFirstAOF(t *testing.T) {
+	for name, start := range map[string]func(testing.TB, ...string) *testenv.RedisServer{"Redis": testenv.Redis, "Valkey": testenv.Valkey} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			// Saving one key takes ten minutes.
+			r := start(t, "appendonly no", "rdb-key-save-delay 600000000")
+			client := redis.NewClient(&redis.Options{Addr: r.Addr, ReadTimeout: testenv.WaitLimit})
+			defer client.Close()
+			if err := client.Set(t.Context(), "k", "v", 0).Err(); err != nil {
+				t.Fatal(err)
+			}
+			if err := client.ConfigSet(t.Context(), "appendonly", "yes").Err(); err != nil {
+				t.Fatal(err)
+			}
+			if got := client.InfoMap(t.Context(), "persistence").Item("Persistence", "aof_rewrite_in_progress"); got != "1" {
+				t.Fatalf("aof_rewrite_in_progress = %q, want 1", got)
+			}
+			r.Stop(t)
+		})
+	}
+}
+
 // Port and Listen must work even though a forked child briefly inherits every socket.
 func TestPortsWhileProgramsStart(t *testing.T) {
 	var starting sync.WaitGroup

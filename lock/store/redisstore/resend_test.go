@@ -51,7 +51,6 @@ func TestResendWaitsForReplicas(t *testing.T) {
 			storetest.Unreplicated(t, s)
 			replica.Resume(t)
 			testenv.Eventually(t, "the write is applied", func() bool { return apply(s, c) == nil })
-			replica.Kill(t)
 		})
 	}
 }

@@ -68,5 +68,4 @@ func TestReplicasOnDisk(t *testing.T) {
 		primary.Start(t)
 		testenv.Eventually(t, "a write is applied", func() bool { return apply(storetest.Begin("taken over")) == nil })
 	})
-	replica.Kill(t) // it would not shut down during the AOF rewrite that follows a sync
 }
