@@ -125,7 +125,12 @@ func (s *source) subscribe() (err error) {
 		return err
 	}
 	const tag = "oncegate"
-	deliveries, err := s.channel.Consume(s.Queue, tag, false, false, false, false, nil)
+	// A stream would skip the messages from before each subscription. RabbitMQ does not tell the type of
+	// a queue, but only a stream refuses a consumer priority, and 0 is the default.
+	deliveries, err := s.channel.Consume(s.Queue, tag, false, false, false, false, amqp.Table{"x-priority": int32(0)})
+	if refused, ok := errors.AsType[*amqp.Error](err); ok && refused.Code == amqp.PreconditionFailed {
+		return fmt.Errorf("oncegate cannot consume a stream, so bind a quorum queue to its exchange instead: %w", err)
+	}
 	if err != nil {
 		return err
 	}

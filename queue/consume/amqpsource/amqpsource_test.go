@@ -34,6 +34,7 @@ func TestRabbitMQ(t *testing.T) {
 		"long integer": func(f *fixture) { testUnreadable(f, amqp.Table{"long": int64(1 << 40)}) },
 		"long array":   func(f *fixture) { testUnreadable(f, amqp.Table{"array": make([]any, 9000)}) },
 		"alarm":        testAlarm, "full frame": testFullFrame, "check": testCheck, "prefetch": testPrefetched,
+		"stream": testStreamIsRefused,
 	} {
 		t.Run(name, func(t *testing.T) {
 			queue := rand.Text()
@@ -200,4 +201,17 @@ func testCheck(f *fixture) {
 		}
 		f.declare(f.settings.RabbitMQ.DeadLetter)
 	}
+}
+
+func testStreamIsRefused(f *fixture) {
+	f.settings.RabbitMQ.Queue += ".stream"
+	_, err := f.channel.QueueDeclare(f.settings.RabbitMQ.Queue, true, false, false, false, amqp.Table{"x-queue-type": "stream"})
+	f.must(err)
+	f.consume(func(source consume.Source) {
+		ctx, cancel := context.WithTimeout(f.t.Context(), testenv.WaitLimit)
+		defer cancel()
+		if _, err := source.Receive(ctx, 1); err == nil || !strings.Contains(err.Error(), "cannot consume a stream") {
+			f.t.Errorf("Receive = %v, want it to refuse the stream", err)
+		}
+	})
 }
