@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kversion"
@@ -177,11 +178,22 @@ func TestKafkaKeepsRecordsLongerThanClaims(t *testing.T) {
 	f.checkBrokers(tp, 0, tp.name+".DLT was not found")
 	for _, config := range []string{"retention.ms=-1", "retention.ms=4000000000", "cleanup.policy=compact", "segment.ms=2500000000"} {
 		tp = tp.newTopic(t, 1, config)
-		f.checkBrokers(tp, 1, "raise retention")
+		f.checkBrokers(tp, 0, "raise retention")
 	}
+	tp.produce(&kgo.Record{Value: []byte(event("old").body), Timestamp: time.Now().AddDate(0, 0, -36)})
 	tp.publish(event("a"))
-	awaitOutput(t, f.add("enrol", tp).consume().Process, "raise retention")
+	f.checkBrokers(tp, 1, "raise retention")
+	g := f.add("enrol", tp).consume()
+	awaitOutput(t, g.Process, "neither restores expired claims")
 	f.wantEffects()
+
+	g.Stop(t)
+	var pastOldRecord kadm.Offsets
+	pastOldRecord.AddOffset(tp.name, 0, 1, -1)
+	check(t, tp.admin.CommitAllOffsets(t.Context(), tp.name, pastOldRecord))
+	g.Start(t)
+	f.awaitEmpty(tp)
+	f.wantEffects("a")
 }
 
 func TestKafkaWithoutTopicIDs(t *testing.T) {

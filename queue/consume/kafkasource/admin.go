@@ -50,9 +50,33 @@ func check(ctx context.Context, c *config.Consumer) (warnings []string, err erro
 		return append(warnings, fmt.Sprintf("could not read the topic's retention (%v); make sure that claims are kept longer than records", err)), nil
 	}
 	if err := consume.CheckRetention(c, kept); err != nil {
-		return warnings, fmt.Errorf("according to the topic's cleanup.policy, retention.ms and segment.ms, %w", err)
+		err = fmt.Errorf("according to the topic's cleanup.policy, retention.ms and segment.ms, %w", err)
+		if !readsOnlyRecentRecords(ctx, admin, c) {
+			return warnings, fmt.Errorf("%w; neither restores expired claims, so if this queue has already run the "+
+				"old records, move the group's offsets past them instead", err)
+		}
+		warnings = append(warnings, "the queue will stop if its group is reset to records that are older than the claims: "+err.Error())
 	}
 	return warnings, nil
+}
+
+// readsOnlyRecentRecords reports whether the group is known to be past all records whose claims may
+// have expired. Offsets are reset or expire only while a group has no members, so this stays true
+// during a session, unless all replicas lose their connections.
+func readsOnlyRecentRecords(ctx context.Context, admin *kadm.Client, c *config.Consumer) bool {
+	topic := c.Kafka.Topic
+	commits, commitsErr := commitsOf(ctx, admin, c.Kafka)
+	oldest, oldestErr := admin.ListOffsetsAfterMilli(ctx, 0, topic) // unlike the start offsets, these follow compaction
+	recent, recentErr := admin.ListOffsetsAfterMilli(ctx, time.Now().Add(-c.MaxBrokerRetention).UnixMilli(), topic)
+	if cmp.Or(commitsErr, oldestErr, recentErr, oldest.Error(), recent.Error()) != nil {
+		return false
+	}
+	for id, firstRecent := range recent[topic] {
+		if next := max(commits[id].At, oldest[topic][id].Offset); next < firstRecent.Offset {
+			return false
+		}
+	}
+	return true
 }
 
 // fetchesByName reports whether a broker is known to be too old for fetches with topic IDs.
