@@ -134,6 +134,9 @@ func (s *source) noteDeleted(fetches kgo.Fetches) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	fetches.EachPartition(func(f kgo.FetchTopicPartition) {
+		if reset, ok := errors.AsType[*kgo.ErrDataLoss](f.Err); ok {
+			s.noteReset(reset)
+		}
 		if len(f.Records) > 0 {
 			s.skipTo(f.Partition, min(f.LogStartOffset, f.Records[0].Offset))
 		}
@@ -144,6 +147,15 @@ func (s *source) noteDeleted(fetches kgo.Fetches) {
 		for id, start := range s.starts {
 			s.skipTo(id, start)
 		}
+	}
+}
+
+// noteReset reports a gap if the client has moved back from the committed offset before it read
+// anything. That offset had a leader epoch, so findGaps did not report it. s.mu must be held.
+func (s *source) noteReset(reset *kgo.ErrDataLoss) {
+	p := s.partitions[reset.Partition]
+	if p != nil && p.next.Offset == 0 && reset.ResetTo > 0 {
+		s.gaps = append(s.gaps, fmt.Sprintf("the offsets before %d of partition %d", reset.ResetTo, reset.Partition))
 	}
 }
 

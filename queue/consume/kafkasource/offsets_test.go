@@ -1,7 +1,10 @@
 package kafkasource
 
 import (
+	"slices"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"oncegate/config"
 )
@@ -19,5 +22,18 @@ func TestStallOfALostPartitionIsIgnored(t *testing.T) {
 	s.stall(0, 7, "8")
 	if s.Stalled() != nil {
 		t.Error(s.Stalled())
+	}
+}
+
+func TestResetBeforeTheFirstRecordIsAGap(t *testing.T) {
+	s := &source{Kafka: &config.Kafka{Topic: "payments"}, session: t.Context(), partitions: map[int32]*partition{}}
+	s.assigned(t.Context(), nil, map[string][]int32{"payments": {0, 1}})
+	s.partitions[1].next.Offset = 1000 // the broker has lost records that this consumer had read
+	s.noteDeleted(kgo.Fetches{{Topics: []kgo.FetchTopic{{Topic: "payments", Partitions: []kgo.FetchPartition{
+		{Partition: 0, Err: &kgo.ErrDataLoss{Partition: 0, ConsumedTo: 1000, ResetTo: 20}},
+		{Partition: 1, Err: &kgo.ErrDataLoss{Partition: 1, ConsumedTo: 1000, ResetTo: 20}},
+	}}}}})
+	if want := []string{"the offsets before 20 of partition 0"}; !slices.Equal(s.gaps, want) {
+		t.Errorf("gaps = %q, want %q", s.gaps, want)
 	}
 }
