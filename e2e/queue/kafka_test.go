@@ -235,6 +235,24 @@ func TestKafkaRedeliversDeadLetterBehindUnfinishedRecord(t *testing.T) {
 	f.wantEffects("a-2", "a-1", "waits")
 }
 
+func TestKafkaDeadLettersTogetherExceedTheBatchLimit(t *testing.T) {
+	const count = 50
+	f, tp := kafkaFixture(t)
+	tp.deadLetterTopic().create(1, "max.message.bytes=2000")
+	f.add("enrol", tp, byID).consume()
+	tp.publish(event("valid")) // until the key rule has matched, invalid messages are slowed down
+	f.awaitEffects(1)
+	var invalid []message
+	for i := range count {
+		invalid = append(invalid, message{fmt.Sprint(i), "{}"})
+	}
+	tp.publish(invalid...)
+	f.awaitEmpty(tp)
+	if got := len(tp.deadLetters()); got != count {
+		t.Errorf("got %d dead letters in the topic, want %d", got, count)
+	}
+}
+
 func TestKafkaDeadLetterTopicIsRecreated(t *testing.T) {
 	f, tp := kafkaFixture(t)
 	f.breakApp()

@@ -42,6 +42,7 @@ type source struct {
 	client      *kgo.Client
 	producer    atomic.Pointer[kgo.Client] // for dead letters
 	newProducer func() (*kgo.Client, error)
+	batching    sync.RWMutex       // locked for writing to send a dead letter in a batch of its own
 	abort       context.CancelFunc // cancels all operations of both clients
 	origin      origin
 	concurrency int

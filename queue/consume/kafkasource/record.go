@@ -119,7 +119,14 @@ func (r *receipt) sendToNewTopic(ctx context.Context, reason string) error {
 func (r *receipt) send(ctx context.Context, reason string) error {
 	s := r.source
 	producer := s.producer.Load()
+	s.batching.RLock()
 	err := produce(ctx, producer, r.deadLetter(reason))
+	s.batching.RUnlock()
+	if errors.Is(err, kerr.MessageTooLarge) { // the limit applies to the batch, which the client does not split
+		s.batching.Lock()
+		err = produce(ctx, producer, r.deadLetter(reason))
+		s.batching.Unlock()
+	}
 	if errors.Is(err, kerr.UnknownTopicID) {
 		s.report(s.replaceProducer(producer))
 	}
