@@ -11,6 +11,7 @@ import (
 
 	"oncegate/config"
 	"oncegate/internal/sleep"
+	"oncegate/lock"
 	"oncegate/telemetry/fleet"
 )
 
@@ -32,6 +33,7 @@ type consumer struct {
 	handler  Handler
 	checkApp func(context.Context, *config.Queue) error
 	shared   fleet.Registry
+	catalog  lock.Catalog
 	log      *slog.Logger
 
 	// endSession ends the current session. It is set before the session's goroutines start.
@@ -50,7 +52,7 @@ type consumer struct {
 
 func (cs *Consumers) newConsumer(q *config.Queue) *consumer {
 	c := &consumer{
-		queue: q, driver: cs.Drivers[q.Provider], checkApp: cs.CheckApp, shared: cs.Shared,
+		queue: q, driver: cs.Drivers[q.Provider], checkApp: cs.CheckApp, shared: cs.Shared, catalog: cs.Catalog,
 		log: cs.Log.With("queue", q.Name), places: make(chan struct{}, q.Concurrency),
 	}
 	c.losses = new(losses)
@@ -81,7 +83,7 @@ func (c *consumer) session(ctx context.Context) error {
 	if err := c.check(ctx); err != nil {
 		return err
 	}
-	if err := c.checkGroup(ctx); err != nil {
+	if err := c.checkRename(ctx); err != nil {
 		return err
 	}
 	ctx, end := context.WithCancelCause(ctx)

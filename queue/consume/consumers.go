@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"oncegate/config"
+	"oncegate/lock"
 	"oncegate/queue/dispatch"
 	"oncegate/telemetry/fleet"
 )
@@ -25,6 +26,8 @@ type Consumers struct {
 	// Shared is where the consumers read operators' controls, such as pause (see
 	// [dispatch.Switch]). If Shared.Store is nil, the controls are not read.
 	Shared fleet.Registry
+	// Catalog lists the claims in Shared.Store. It is required if that is set.
+	Catalog lock.Catalog
 
 	running sync.WaitGroup
 

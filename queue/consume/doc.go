@@ -14,7 +14,7 @@
 //	safe.go         recovering from panics
 //	consumers.go    all queues, and configuration reloads
 //	consumer.go     one queue: connect, receive, drain
-//	rename.go       noticing a renamed Kafka group
+//	rename.go       noticing a renamed queue, topic or group
 //	window.go       limits and ordering of received messages
 //	task.go         the tries of one message, and the limit on concurrency
 //	policy.go       what follows a try: a retry, a dead letter or parking

@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"oncegate/config"
+	"oncegate/lock"
 	"oncegate/lock/store/memstore"
+	"oncegate/lock/store/storetest"
 	"oncegate/telemetry/fleet"
 )
 
@@ -170,35 +172,43 @@ func TestChangedSettingsKeepDeadLettersAndDeletedMessages(t *testing.T) {
 	})
 }
 
-func TestChangedGroup(t *testing.T) {
+func TestChangedScope(t *testing.T) {
+	group := func(isNew bool) func(context.Context, *config.Consumer) (bool, error) {
+		return func(context.Context, *config.Consumer) (bool, error) { return isNew, nil }
+	}
 	for name, c := range map[string]struct {
-		topic, scope             string
-		defaultScope, hasOffsets bool
-		waits                    bool
+		scope, claimIn string
+		defaultScope   bool
+		isNewGroup     func(context.Context, *config.Consumer) (bool, error)
+		waits          bool
 	}{
-		"may be a rename":     {topic: "payments", scope: "new", defaultScope: true, waits: true},
-		"keeps the old scope": {topic: "payments", scope: "old"},
-		"confirms its scope":  {topic: "payments", scope: "new"},
-		"has offsets":         {topic: "payments", scope: "new", defaultScope: true, hasOffsets: true},
-		"reads another topic": {topic: "refunds", scope: "new", defaultScope: true},
+		"a new queue":          {scope: "new", claimIn: "old", defaultScope: true, waits: true},
+		"a queue with claims":  {scope: "new", claimIn: "new", defaultScope: true},
+		"a new group":          {scope: "new", claimIn: "old", defaultScope: true, isNewGroup: group(true), waits: true},
+		"a group with offsets": {scope: "new", claimIn: "old", defaultScope: true, isNewGroup: group(false)},
+		"the old scope":        {scope: "old", claimIn: "old"},
+		"a confirmed scope":    {scope: "new", claimIn: "old"},
 	} {
 		withFixture(t, func(f *fixture) {
-			f.Shared = fleet.Registry{Store: memstore.New(), Namespace: "shop"}
+			store := memstore.New()
+			claim := storetest.Begin("a")
+			claim.Next.Key = lock.KeyOf("shop", c.claimIn, "a")
+			storetest.MustApply(f.t, store, claim)
+			f.Shared = fleet.Registry{Store: store, Namespace: "shop"}
+			f.Catalog = store
 			driver := f.Drivers["fake"]
-			driver.IsNewGroup = func(context.Context, *config.Consumer) (bool, error) { return !c.hasOffsets, nil }
+			driver.IsNewGroup = c.isNewGroup
 			f.Drivers["fake"] = driver
 			f.queue.Scope = "old"
-			f.queue.Kafka = &config.Kafka{Topic: "payments", Group: "before"}
 			f.runFor(time.Minute)
 
 			f.queue.Route = &config.Route{Name: "enrol", Provider: "fake", Scope: c.scope}
-			f.queue.Kafka = &config.Kafka{Topic: c.topic, Group: "after"}
 			f.queue.HasDefaultScope = c.defaultScope
 			f.runFor(time.Second)
 			f.publish("m")
 			q := f.runFor(time.Hour)
 			if waits := q.Done == 0; waits != c.waits || strings.Contains(q.Error, "scope: old") != c.waits {
-				t.Errorf("the new group %s: unexpected status %+v", name, q)
+				t.Errorf("with %s, the status is %+v, want waiting to be %t", name, q, c.waits)
 			}
 		})
 	}

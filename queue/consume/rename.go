@@ -5,48 +5,56 @@ import (
 	"errors"
 	"fmt"
 
+	"oncegate/lock"
 	"oncegate/lock/document"
 )
 
-// A membership records the Kafka group with which a queue was last consumed.
-type membership struct {
-	Topic string `json:"topic"`
-	Group string `json:"group"`
+// A lastUse records the scope in which a queue was last consumed.
+type lastUse struct {
 	Scope string `json:"scope"`
 }
 
-// checkGroup returns an error if the queue's Kafka group may have been renamed. A new group reads
-// the topic from its start, and its default scope has none of the old claims, so every event would
-// run again. That can be intended, so the operator decides by setting the scope.
-func (c *consumer) checkGroup(ctx context.Context) error {
-	if c.driver.IsNewGroup == nil || c.shared.Store == nil {
+// checkRename returns an error if the broker's queue, topic or group may have been renamed. The
+// default scope contains those names, so the new one has none of the old claims, and done events
+// would run again. That can be intended, so the operator decides by setting the scope.
+func (c *consumer) checkRename(ctx context.Context) error {
+	if c.shared.Store == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, BrokerTimeout)
 	defer cancel()
-	d := document.New[membership](c.shared.Namespace, document.Shared, "queue/"+c.queue.Name)
+	d := document.New[lastUse](c.shared.Namespace, document.Shared, "queue/"+c.queue.Name)
 	if err := document.Read(ctx, c.shared.Store, d); err != nil {
-		return fmt.Errorf("reading the queue's previous group from the store: %w", err)
+		return fmt.Errorf("reading the queue's previous scope from the store: %w", err)
 	}
-	before, now := d.Value, membership{c.queue.Kafka.Topic, c.queue.Kafka.Group, c.queue.Scope}
+	before, now := d.Value.Scope, c.queue.Scope
 	if before == now {
 		return nil
 	}
-	regrouped := before.Topic == now.Topic && before.Group != now.Group
-	if regrouped && before.Scope != now.Scope && c.queue.HasDefaultScope {
-		isNew, err := c.driver.IsNewGroup(ctx, &c.queue.Consumer)
+	if before != "" && c.queue.HasDefaultScope {
+		isNew, err := c.isNew(ctx)
 		if err != nil {
-			return err
+			return fmt.Errorf("checking whether scope %s is new: %w", now, err)
 		}
 		if isNew {
-			return fmt.Errorf("the group changed from %s to %s, which has no offsets, so done events would run again; "+
-				"if this is a rename, set `scope: %s` on the queue; to run them again, set `scope: %s`", before.Group, now.Group, before.Scope, now.Scope)
+			return fmt.Errorf("the queue's default scope has changed, so done events could run again; "+
+				"if this is a rename, set `scope: %s` on the queue; otherwise, set `scope: %s`", before, now)
 		}
 	}
-	d.Value = now
+	d.Value.Scope = now
 	err := document.Write(ctx, c.shared.Store, d)
 	if err != nil && !errors.Is(err, document.ErrConflict) { // a conflict means that another replica is starting too
-		return fmt.Errorf("saving the queue's group in the store: %w", err)
+		return fmt.Errorf("saving the queue's scope in the store: %w", err)
 	}
 	return nil
+}
+
+// isNew reports whether the broker's queue or group has never been consumed. It may have been if
+// replicas read different shards under one name, or after a rollback.
+func (c *consumer) isNew(ctx context.Context) (bool, error) {
+	if c.driver.IsNewGroup != nil {
+		return c.driver.IsNewGroup(ctx, &c.queue.Consumer)
+	}
+	claims, err := c.catalog.List(ctx, lock.Filter{Namespace: c.shared.Namespace, Scope: c.queue.Scope}, lock.Cursor{}, 1)
+	return len(claims) == 0, err
 }
