@@ -123,6 +123,30 @@ func TestFailingMessageIsNeverHeldByDefault(t *testing.T) {
 	})
 }
 
+func TestSlowHandlerTimesOutAtAppLimitOnlyIfThatIsSet(t *testing.T) {
+	for _, tt := range []struct {
+		name, top, settings string
+		takes               time.Duration
+		want                consume.Verdict
+	}{
+		{"slow", "", "", 29 * time.Minute, consume.Done},
+		{"hanging", "", "", time.Hour, consume.Failed},
+		{"the queue's limit", "", ", app_limit: 2m", 3 * time.Minute, consume.Failed},
+		{"the top level's limit", "app_limit: 2m", "", 3 * time.Minute, consume.Failed},
+	} {
+		enginetest.Run(t, tt.name, func(t *testing.T) {
+			f := newFixture(t, statetest.NewStore(t), tt.top+enrolQueue(jsonID+tt.settings))
+			f.App.Handle(func(_ http.ResponseWriter, r *http.Request) {
+				select {
+				case <-time.After(tt.takes):
+				case <-r.Context().Done():
+				}
+			})
+			f.expect(`{"id":"a"}`, tt.want)
+		})
+	}
+}
+
 func TestMessageWithoutTriesIsParkedAsDeadLetter(t *testing.T) {
 	for _, status := range []int{422, 500} {
 		enginetest.Run(t, http.StatusText(status), func(t *testing.T) {
