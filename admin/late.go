@@ -70,6 +70,9 @@ func (svc *Service) LateDuplicates(ctx context.Context, since time.Time) ([]Late
 // resends returns each event's latest late duplicate that no failure explains, newest first.
 func (svc *Service) resends(ctx context.Context, since time.Time) (resends []deliverylog.Entry, _ error) {
 	late, err := svc.DeliveryLog.Find(ctx, deliverylog.Query{Namespace: svc.Namespace, LateReplays: true, Since: since, Limit: lateSample})
+	// A queue has no Resend button, and its broker redelivers messages after restarts and rebalances.
+	scope := svc.scopeCache()
+	late = slices.DeleteFunc(late, func(e deliverylog.Entry) bool { return scope(e.Key.Scope).FromQueues })
 	if err != nil || len(late) == 0 {
 		return nil, err
 	}

@@ -21,7 +21,13 @@ type step struct {
 // lateDuplicates returns the late duplicates of a service that has one event.
 func lateDuplicates(t *testing.T, key string, claim lock.Record, timeline ...step) []admin.LateDuplicate {
 	t.Helper()
+	return lateDuplicatesIn(t, admin.Scope{Name: "stripe", Retention: time.Hour, RetryWindow: time.Hour}, key, claim, timeline...)
+}
+
+func lateDuplicatesIn(t *testing.T, scope admin.Scope, key string, claim lock.Record, timeline ...step) []admin.LateDuplicate {
+	t.Helper()
 	svc, _, put := newService(t)
+	svc.Scopes = func() []admin.Scope { return []admin.Scope{scope} }
 	svc.Config = func() *config.Config {
 		return &config.Config{Routes: []*config.Route{{Name: "stripe", Scope: "stripe", SenderTimeout: 10 * time.Second}}}
 	}
@@ -75,6 +81,13 @@ func TestOnlyUnexplainedDuplicatesAreListed(t *testing.T) {
 		if got := lateDuplicates(t, "evt_1", doneClaim, c.timeline...); len(got) != c.want {
 			t.Errorf("%s: got %+v, want %d late duplicates", c.name, got, c.want)
 		}
+	}
+}
+
+func TestRedeliveredMessageIsNotListedAsResent(t *testing.T) {
+	queue := admin.Scope{Name: "stripe", Retention: time.Hour, FromQueues: true}
+	if got := lateDuplicatesIn(t, queue, "msg_1", doneClaim, succeeded, resent); len(got) != 0 {
+		t.Errorf("got %+v, want no late duplicates", got)
 	}
 }
 
