@@ -249,6 +249,7 @@ func TestRetryOfABrokersDeadLetterSaysToMoveItBack(t *testing.T) {
 		s.check(err)
 		retry := s.decision(admin.ActionRetry, "a")
 		s.wantNote(s.plan(retry), "move the message back")
+		s.wantNote(s.plan(retry), "other Kafka groups")
 		o := s.decide(retry, "nothing was sent for 1 event", 0)[0]
 		if got := display.Outcome(&o); !strings.Contains(got, "move the message back") {
 			t.Errorf("got %q, want the advice to move the message back", got)

@@ -47,6 +47,7 @@ func TestDeadLetterIsNotWaitingForARetry(t *testing.T) {
 	f.useQueue()
 	f.put("msg_1", lock.Record{State: lock.StateReleased, Cause: lock.CauseResponded, Attempt: 10, Schedule: lock.Schedule{Exhausted: true}})
 	f.shows(f.eventPath("msg_1"), "dead-letter queue payments.dlq")
+	f.shows(f.eventPath("msg_1"), "other Kafka groups")
 	f.omits(f.eventPath("msg_1"), "The sender may stop retrying")
 	f.omits(f.eventPath("msg_1"), "the inbox")
 	f.shows("/queues", "1 event is dead")

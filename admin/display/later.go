@@ -38,7 +38,7 @@ func next(e *admin.Event) string {
 	case e.WaitingFor == "", e.Status == admin.StatusNewer:
 		return ""
 	case e.DeadAtBroker():
-		return "No further delivery is expected, unless you move the message back to its queue."
+		return "No further delivery is expected until you act."
 	case later == admin.LaterNotExpected:
 		return "No route uses this scope any more, so nothing happens until you act."
 	case e.WaitingFor == admin.WaitsForExpiry:
@@ -88,7 +88,7 @@ func nextIfRunnable(e *admin.Event, held bool) string {
 // resend returns the step that makes an event's sender deliver it again.
 func resend(fromQueue bool) string {
 	if fromQueue {
-		return "publish the message again"
+		return "publish the message again (with Kafka, rewind your group to it instead)"
 	}
 	return "resend the event from the provider"
 }
@@ -96,7 +96,12 @@ func resend(fromQueue bool) string {
 // DeadLetterQueue returns a phrase for a broker's dead-letter queue, whose name may be empty.
 func DeadLetterQueue(name string) string { return strings.TrimSpace("the dead-letter queue " + name) }
 
+// RewindAdvice must follow any advice to move a dead letter back. Kafka can do that only by
+// publishing the record again.
+const RewindAdvice = "If other Kafka groups read the topic, rewind your group to the dead letter instead, or they get it twice."
+
 // DeadLetterAdvice returns the next step for a message in the named dead-letter queue.
 func DeadLetterAdvice(name string) string {
-	return "Fix the cause, and move the message back from " + DeadLetterQueue(name) + ". If it must not run, mark its event as done."
+	return "Fix the cause, and move the message back from " + DeadLetterQueue(name) + ". " + RewindAdvice +
+		" If the message must not run, mark its event as done."
 }
