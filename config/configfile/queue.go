@@ -54,8 +54,9 @@ type queueSpec struct {
 	//
 	// Example: ${QUEUE_SIGNING_SECRET}
 	Secrets []string `yaml:"secrets" section:"secrets"`
-	// A number that is added to every event key. Increase it when you rewind the queue and
-	// want the old messages to run again.
+	// A number that is added to every event key. Changing or removing it hides all of the queue's
+	// claims, so any duplicate of an earlier event runs again. To replay some events, use
+	// `oncegate events retry` instead. This setting is experimental.
 	//
 	// Default: `1`
 	// Example: 2
