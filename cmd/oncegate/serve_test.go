@@ -357,6 +357,26 @@ func TestSecondSignalStopsAtOnce(t *testing.T) {
 	}
 }
 
+func TestRepeatedSIGTERMLetsAttemptsFinish(t *testing.T) {
+	t.Parallel()
+	app := newSlowApp(t)
+	f := serveProcess(t, app.URL, "drain_timeout: 1h")
+	_ = f.deliverAsync(t, "evt_1")
+	<-app.arrived
+	f.signal(t, syscall.SIGTERM)
+	f.waitForLog(t, "stopping")
+	time.Sleep(1500 * time.Millisecond) // all signals in the first second are ignored
+	f.signal(t, syscall.SIGTERM)
+	time.Sleep(500 * time.Millisecond)
+	close(app.release)
+	if code := f.waitExit(t); code != 0 {
+		t.Errorf("exit code = %d, want 0", code)
+	}
+	if r := f.readClaim(t, "evt_1"); r.State != lock.StateDone {
+		t.Errorf("the claim is %s, want done", r.State)
+	}
+}
+
 // A log reader that stalls must not block deliveries. The test logs more than the pipe's 64
 // KiB buffer.
 func TestLogReaderStalls(t *testing.T) {

@@ -170,3 +170,23 @@ func TestApachesStopSignalReachesTheApp(t *testing.T) {
 		t.Errorf("exit status = %d, want 0", got)
 	}
 }
+
+// A container ends with its script, so an early exit would kill the app's running requests.
+func TestSecondSignalDoesNotEndTheWaitForTheApp(t *testing.T) {
+	const slowToStop = `trap 'echo app is stopping; exec >/dev/null 2>&1; sleep 2; touch finished; exit' TERM
+echo app started
+while sleep 0.1; do :; done`
+	dir := install(t, "")
+	script := testenv.Run(t, testenv.Command{
+		Name: "behind-oncegate", Path: "bash", Args: []string{"behind-oncegate", "sh", "-c", slowToStop},
+		Dir: dir, Env: []string{fmt.Sprint("PORT=", testenv.Port(t)), "PATH=" + os.Getenv("PATH")},
+	})
+	waitForOutput(t, script, "app started")
+	script.Signal(t, syscall.SIGTERM)
+	waitForOutput(t, script, "app is stopping")
+	script.Signal(t, syscall.SIGTERM)
+	script.Wait(t, testenv.WaitLimit)
+	if _, err := os.Stat(filepath.Join(dir, "finished")); err != nil {
+		t.Errorf("the script exited before the app finished: %v", err)
+	}
+}

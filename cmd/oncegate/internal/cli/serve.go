@@ -28,8 +28,8 @@ You can use --upstream and --route instead of a configuration file. The secret f
 SIGTERM, SIGINT or SIGQUIT starts a graceful shutdown. oncegate reports that it is
 not ready, accepts connections for drain_delay, and gives running requests
 drain_timeout to finish. While an inbox or a queue finishes its attempts, oncegate
-also accepts connections for up to half of drain_timeout. A second signal, more than
-a second later, stops it immediately.
+also accepts connections for up to half of drain_timeout. A further SIGINT or SIGQUIT,
+more than a second later, stops it immediately.
 
 SIGHUP, or a change to a configuration file, reloads the configuration. If the new
 one is invalid, the old one stays in use.

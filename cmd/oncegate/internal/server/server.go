@@ -49,7 +49,7 @@ func (s *service) addresses() Addresses {
 }
 
 // Run serves until ctx is done or the process receives SIGTERM, SIGINT or SIGQUIT, and
-// returns after draining. A second signal makes it return [ErrForcedStop] without waiting.
+// returns after draining. A further SIGINT or SIGQUIT makes it return [ErrForcedStop] without waiting.
 // SIGHUP reloads the configuration.
 //
 // Run changes process-wide settings: the memory limit, GOMAXPROCS and the Redis logger.
@@ -153,8 +153,9 @@ func (s *service) untilStopped(ctx context.Context, signals <-chan os.Signal) er
 		select {
 		case err := <-stopped:
 			return errors.Join(why, err)
-		case <-signals:
-			if time.Since(began) >= repeatSignalWindow {
+		case got := <-signals:
+			// Heroku can repeat SIGTERM at any time while an instance stops.
+			if got != syscall.SIGTERM && time.Since(began) >= repeatSignalWindow {
 				return ErrForcedStop // the process exits, which also ends the goroutine above
 			}
 		}
