@@ -190,3 +190,75 @@ while sleep 0.1; do :; done`
 		t.Errorf("the script exited before the app finished: %v", err)
 	}
 }
+
+// imitations stand in for Thruster and oncegate, and print how they were started.
+var imitations = map[string]string{
+	"thrust": `echo "thrust starts $*"; exec "$@"`,
+	"oncegate": `trap 'echo oncegate stopped; exit' TERM
+echo "oncegate $*."
+[ "$3" != "${FAIL_WITH:-none}" ] || exit 3
+while sleep 0.1; do :; done`,
+}
+
+// startWithImitations runs the script, which gives the app only a second to start on appPort.
+func startWithImitations(t *testing.T, appPort int, env string, command ...string) *testenv.Process {
+	t.Helper()
+	dir := t.TempDir()
+	files := map[string]string{
+		"behind-oncegate": strings.NewReplacer("app_port=9178", fmt.Sprint("app_port=", appPort), "slowest_start=300", "slowest_start=1").
+			Replace(readFile(t, "behind-oncegate")),
+	}
+	for name, text := range imitations {
+		files[name] = "#!/bin/sh\n" + text
+	}
+	for name, text := range files {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o755); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return testenv.Run(t, testenv.Command{
+		Name: "behind-oncegate", Path: "bash", Args: append([]string{"behind-oncegate"}, command...), DeathSignal: syscall.SIGTERM,
+		Dir: dir, Env: append(strings.Fields(env), fmt.Sprint("PORT=", testenv.Port(t)), "PATH="+os.Getenv("PATH")),
+	})
+}
+
+func TestScriptRunsBehindThruster(t *testing.T) {
+	port := testenv.Port(t)
+	for name, c := range map[string]struct {
+		env, command string
+		wantBehind   bool
+	}{
+		"first word":          {"", "./thrust", true},
+		"after a wrapper":     {"", "env thrust", true},
+		"app's port":          {fmt.Sprint("HTTP_PORT=", port), "./thrust", false},
+		"app's port, by env":  {"", fmt.Sprintf("env HTTP_PORT=%d thrust", port), false},
+		"the platform's port": {"HTTP_PORT=80", "./thrust", true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			script := startWithImitations(t, port, c.env, append(strings.Fields(c.command), "sh", "-c", app)...)
+			waitForOutput(t, script, "thrust starts")
+			output := string(script.Output().Bytes())
+			if got := regexp.MustCompile(`thrust starts .*behind-oncegate sh -c`).MatchString(output); got != c.wantBehind {
+				t.Errorf("Thruster started the script: %v, want %v. The output is:\n%s", got, c.wantBehind, output)
+			}
+		})
+	}
+}
+
+// An app that ignores PORT looks like a slow one, and only a running oncegate can report that it is bypassed.
+func TestOncegateWaitsOnAPrivatePortForASlowApp(t *testing.T) {
+	for name, env := range map[string]string{"it runs": "", "it fails": "FAIL_WITH=--listen"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			port := testenv.Port(t)
+			script := startWithImitations(t, port, env, "sh", "-c", app)
+			waitForOutput(t, script, "oncegate serve --keep-serving --listen 127.0.0.1:0.")
+			listen(t, port)
+			waitForOutput(t, script, "oncegate serve --keep-serving.")
+			script.Signal(t, syscall.SIGTERM)
+			if got := script.Wait(t, testenv.WaitLimit); got != 0 {
+				t.Errorf("exit status after SIGTERM = %d, want 0", got)
+			}
+		})
+	}
+}
