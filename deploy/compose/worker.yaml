@@ -1,9 +1,17 @@
 # Protects a Laravel queue worker. Copy this file into your project as compose.oncegate-worker.yaml,
 # and list it after compose.oncegate.yaml. See docs/guides/containers.md.
+configs:
+  oncegate-jobs:
+    content: &config |
+      scopes:
+        jobs: {app_limit: 10m}     # at least the longest job timeout
+
 services:
   # Jobs have their own oncegate and store, so they continue while nginx is recreated or scaled.
   oncegate:
     image: oncegate:0.1.0
+    labels:
+      oncegate.config: *config     # otherwise `up` ignores a change to it
     environment:
       ONCEGATE_NAMESPACE: ${COMPOSE_PROJECT_NAME}-jobs
       ONCEGATE_NOTIFY: ${ONCEGATE_NOTIFY:-}
@@ -25,12 +33,6 @@ services:
       oncegate-files: {condition: service_completed_successfully, restart: true}
     restart: unless-stopped
     stop_grace_period: 11m     # longer than the longest job
-
-configs:
-  oncegate-jobs:
-    content: |
-      scopes:
-        jobs: {app_limit: 10m}     # at least the longest job timeout
 
 volumes:
   oncegate-jobs:
