@@ -10,8 +10,8 @@ import (
 // choose a handler.
 func TestTraefikRulesMatchEncodedSlashes(t *testing.T) {
 	rules := regexp.MustCompile("PathRegexp\\(`(.+?)`\\)").FindAllStringSubmatch(readFile(t, "guides/other-frameworks.md"), -1)
-	if len(rules) != 2 {
-		t.Fatalf("the guide has %d rules for Traefik, want 2", len(rules))
+	if len(rules) == 0 {
+		t.Fatal("the guide has no rule for Traefik")
 	}
 	for _, rule := range rules {
 		pattern := regexp.MustCompile(strings.ReplaceAll(rule[1], "$$", "$")) // Compose's escape

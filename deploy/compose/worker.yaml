@@ -32,7 +32,6 @@ services:
       oncegate: {condition: service_started}
       oncegate-files: {condition: service_completed_successfully, restart: true}
     restart: unless-stopped
-    stop_grace_period: 11m     # longer than the longest job
 
 volumes:
   oncegate-jobs:
