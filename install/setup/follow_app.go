@@ -2,6 +2,7 @@ package setup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,12 +24,14 @@ const (
 	// the bytes in each. systemd refuses to start a service whose credentials exceed 1 MiB.
 	maxAccepted   = 4
 	maxSecretSize = 4096
+	// minCachedSecret is the length from which a value cannot be in the cached configuration by chance.
+	minCachedSecret = 16
 	// appReadTimeout limits the time for reading the app's files, which can become named pipes.
 	appReadTimeout = 20 * time.Second
 )
 
 // nextSecrets returns the secrets that oncegate should accept, given the app's files and the ones that
-// it accepts now. One of the formerSecrets returns if the app's cached configuration has it. After an
+// it accepts now. One of the otherSecrets is added if the app's cached configuration has it. After an
 // error, the secrets that it concerns are unchanged.
 func (p *Plan) nextSecrets(ctx context.Context, accepted configfile.FollowedSecrets) (configfile.FollowedSecrets, error) {
 	ctx, cancel := context.WithTimeout(ctx, appReadTimeout)
@@ -41,6 +44,7 @@ func (p *Plan) nextSecrets(ctx context.Context, accepted configfile.FollowedSecr
 		return accepted, err
 	}
 	readCache := sync.OnceValues(func() ([]byte, error) { return p.readCachedConfig(ctx, user) })
+	overrides := p.readOverrides(ctx, user)
 
 	next := maps.Clone(accepted)
 	var errs []error
@@ -48,8 +52,8 @@ func (p *Plan) nextSecrets(ctx context.Context, accepted configfile.FollowedSecr
 	for _, name := range slices.Sorted(maps.Keys(accepted)) {
 		value, err := p.valueToFollow(name, accepted)
 		errs = append(errs, err)
-		former := p.formerSecrets(name, accepted)
-		isSettled := slices.Equal(accepted[name], []string{value}) && len(former) == 0
+		others := p.otherSecrets(name, accepted, overrides)
+		isSettled := slices.Equal(accepted[name], []string{value}) && len(others) == 0
 		if value == "" || isSettled {
 			continue
 		}
@@ -57,9 +61,9 @@ func (p *Plan) nextSecrets(ctx context.Context, accepted configfile.FollowedSecr
 		cache, cacheErr = readCache()
 		// If the cache cannot be read, the app may still use any of the values.
 		isCached := func(secret string) bool { return cacheErr != nil || containsPHPString(cache, secret) }
-		returned := slices.DeleteFunc(former, func(secret string) bool { return !containsPHPString(cache, secret) })
-		next[name] = p.withValue(slices.Concat(accepted[name], returned), value, isCached)
-		if slices.Contains(accepted[name], value) && len(returned) == 0 {
+		added := slices.DeleteFunc(others, func(secret string) bool { return !containsPHPString(cache, secret) })
+		next[name] = p.withValue(slices.Concat(accepted[name], added), value, isCached)
+		if slices.Contains(accepted[name], value) && len(added) == 0 {
 			continue
 		}
 		if err := p.checkNewValue(name, value, next); err != nil {
@@ -70,19 +74,32 @@ func (p *Plan) nextSecrets(ctx context.Context, accepted configfile.FollowedSecr
 	return next, errors.Join(append(errs, cacheErr)...)
 }
 
-// formerSecrets returns the named file's dropped secrets and the one that init copied. It omits
-// those that any file has now, because they may be another endpoint's.
-func (p *Plan) formerSecrets(name string, accepted configfile.FollowedSecrets) (former []string) {
+// otherSecrets returns the named file's dropped secrets, the one that init copied, and its value in
+// overrides. It omits those that any file has now, because they may be another endpoint's.
+func (p *Plan) otherSecrets(name string, accepted configfile.FollowedSecrets, overrides map[string]string) (others []string) {
 	if p.env[variableIn(name)] != "" {
 		return nil // oncegate's own env file overrides the app
 	}
 	inUse := slices.Concat(slices.Collect(maps.Values(accepted))...)
-	for _, secret := range slices.Concat(p.droppedSecrets()[name], []string{p.copiedValue(name)}) {
-		if secret != "" && !slices.Contains(inUse, secret) && !slices.Contains(former, secret) {
-			former = append(former, secret)
+	for _, secret := range slices.Concat(p.droppedSecrets()[name], []string{p.copiedValue(name), overrides[variableIn(name)]}) {
+		if secret != "" && !slices.Contains(inUse, secret) && !slices.Contains(others, secret) {
+			others = append(others, secret)
 		}
 	}
-	return former
+	return others
+}
+
+// readOverrides returns the values in a file such as .env.production that could be secrets.
+// `php artisan config:cache` can read that file after .env, even if only .env sets APP_ENV.
+func (p *Plan) readOverrides(ctx context.Context, user *untrusted.User) map[string]string {
+	environment := cmp.Or(p.appEnv["APP_ENV"], "production")
+	data, err := untrusted.ReadFileAs(ctx, p.appEnvFile()+"."+filepath.Base(environment), user)
+	if err != nil {
+		return nil // most apps have no such file
+	}
+	values, _ := configfile.DotenvValues(data) // Laravel cannot have cached an invalid file
+	maps.DeleteFunc(values, func(_, value string) bool { return len(value) < minCachedSecret || len(value) > maxSecretSize })
+	return values
 }
 
 // readEnvAsRecorded sets p.appEnv from the app's .env, and returns the recordedUser as whom it has read it.

@@ -500,3 +500,42 @@ func TestFollowerEndsIfNoSecretIsFromTheApp(t *testing.T) {
 		}
 	})
 }
+
+func TestSecretOfTheEnvironmentsFileIsAcceptedWhileItIsCached(t *testing.T) {
+	f := newFollowFixture(t, stripeEnv(firstSecret))
+	f.write(t, "current/.env.production", stripeEnv(secondSecret))
+	must(t, f.followOnce(t))
+	f.wantAccepted(t, firstSecret)
+
+	f.cache(t, secondSecret)
+	must(t, f.followOnce(t))
+	f.wantAccepted(t, secondSecret, firstSecret)
+
+	f.apply(t, "current", Options{})
+	f.wantAccepted(t, secondSecret, firstSecret)
+
+	f.write(t, "current/.env.production", stripeEnv(thirdSecret))
+	f.cache(t, thirdSecret)
+	must(t, f.followOnce(t))
+	f.wantAccepted(t, thirdSecret, firstSecret)
+
+	must(t, os.Remove(f.dir+"/"+cacheFile))
+	must(t, f.followOnce(t))
+	f.wantAccepted(t, firstSecret)
+}
+
+func TestOutdatedEnvironmentsFileDoesNotStopARotation(t *testing.T) {
+	f := newFollowFixture(t, stripeEnv(firstSecret))
+	f.write(t, "current/.env.production", stripeEnv(firstSecret))
+	f.write(t, cacheFile, "<?php return array ('"+secondSecret+"', '"+firstSecret+"');")
+	must(t, f.follow(t, stripeEnv(secondSecret)+stripeVariable+"_OLD="+firstSecret+"\n"))
+	f.wantAccepted(t, secondSecret, firstSecret)
+}
+
+func TestPlaceholderInTheEnvironmentsFileIsNotAccepted(t *testing.T) {
+	f := newFollowFixture(t, stripeEnv(firstSecret))
+	f.write(t, "current/.env.production", stripeEnv("secret"))
+	f.cache(t, firstSecret)
+	must(t, f.followOnce(t))
+	f.wantAccepted(t, firstSecret)
+}
