@@ -87,7 +87,8 @@ func Cure(all agentproto.Attempts) string {
 	if len(work) == 0 || slices.ContainsFunc(work, func(s agentproto.Step) bool { return s.Kind != agentproto.StepWrite }) {
 		return ""
 	}
-	const rollBack = "To have such writes rolled back and retried, use the experimental `agent: transaction`. "
+	const rollBack = "If the handler uses only PostgreSQL or MariaDB, the experimental `agent: transaction` rolls such writes back. " +
+		"It can also make pages fail, so read docs/guides/failures.md first. "
 	oneTable := !slices.ContainsFunc(work, func(s agentproto.Step) bool { return s.Name != work[0].Name })
 	if oneTable && work[0].Verb == "insert" {
 		return rollBack + fmt.Sprintf("If %[1]s is only a log that the handler never reads, set `ignore_tables: [%[1]s]` instead.", work[0].Name)

@@ -38,12 +38,23 @@ foreach (['database', 'file', 'redis'] as $store) {
         savePayment(order()->total);
     })->when(ORDER_MISSING, HELD, transaction: $afterCacheWrite);
 
+    // The write must be committed first, or a page could cache the old data again.
+    handler("clears a total from the $store cache after a write", function () use ($cache) {
+        savePayment();
+        $cache()->forget('total');
+        riskyStep();
+    })->when(STEP_THROWS, HELD);
+
     handler("pulls a cart from the $store cache", function () use ($cache) {
         $amount = $cache()->pull('cart', 0);
         riskyStep();
         savePayment($amount);
     })->given(fn () => $cache()->forever('cart', 70))->when(STEP_THROWS, HELD, transaction: $afterCacheWrite);
 }
+
+handler('clears a total from the database cache inside its transaction', function () {
+    DB::transaction(fn () => [savePayment(), Cache::store('database')->forget('total'), riskyStep()]);
+})->when(STEP_THROWS, HEALS);
 
 $redis = fn () => Cache::store('redis');
 
