@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"oncegate/admin"
-	"oncegate/admin/display"
 	"oncegate/admin/health"
 	"oncegate/config"
 	"oncegate/lock"
@@ -115,7 +114,7 @@ func TestInboxIsPausingUntilAllReplicasHaveStopped(t *testing.T) {
 		for _, want := range []string{"pausing", "paused"} {
 			in := s.inbox()
 			promised := health.InboxProblems(in)[0].NextStep == "No events are delivered until you resume the inbox."
-			if got := display.InboxState(in); got != want || promised != (want == "paused") {
+			if got := health.InboxState(in); got != want || promised != (want == "paused") {
 				t.Errorf("the inbox is %s, and promises no deliveries: %t; want %s", got, promised, want)
 			}
 			time.Sleep(dispatch.SwitchDelay)

@@ -32,29 +32,6 @@ func effectPhrase(mayHaveEffect bool) string {
 	return "no attempt took effect"
 }
 
-// InboxState summarizes an inbox's health in one word.
-func InboxState(in *admin.Inbox) string {
-	switch {
-	case in.Routes == nil:
-		return "unrouted"
-	case in.Paused != nil && in.Switching:
-		return "pausing"
-	case in.Paused != nil:
-		return "paused"
-	case in.StoreUnusable:
-		return "failing"
-	case in.Replicas == 0:
-		return "stopped"
-	case in.BreakerOpen != nil, in.Unreached > 0:
-		return "failing"
-	case in.Draining != nil && in.Events == 0 && !in.Switching:
-		return "drained"
-	case in.Draining != nil:
-		return "draining"
-	}
-	return "delivering"
-}
-
 // InboxLines returns an inbox's labelled counts.
 func InboxLines(in *admin.Inbox) []Line {
 	return []Line{

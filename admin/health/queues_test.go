@@ -206,3 +206,17 @@ func TestDeadLetterIsAWarningUntilTheRetryWindowHasPassed(t *testing.T) {
 		}
 	})
 }
+
+func TestInboxWithAFailureIsFailing(t *testing.T) {
+	for name, in := range map[string]admin.Inbox{
+		"no secret verifies an event": {SecretChanged: true},
+		"an hour behind":              {Overdue: time.Hour.Seconds()},
+		"full":                        {Full: 100},
+	} {
+		in.Routes = []string{"stripe"}
+		in.Replicas = 1
+		if got := health.InboxState(&in); got != "failing" {
+			t.Errorf("%s: the inbox is %s, want failing", name, got)
+		}
+	}
+}

@@ -36,12 +36,8 @@ func (f *Facts) affected(has func(fleet.Replica) bool) string {
 }
 
 // differingSecrets reports running replicas that have different secrets for a route. It is only a
-// warning until signatures fail on one of them, because a rotation reaches the servers one by one.
-func (f *Facts) differingSecrets(r *config.Route) []Problem {
-	groups := fleet.BySecrets(f.Replicas, r.Name)
-	if len(groups) < 2 {
-		return nil
-	}
+// warning until signatures fail with some of them, because a rotation reaches the servers one by one.
+func (f *Facts) differingSecrets(r *config.Route, s *fleet.Signals, groups map[string][]fleet.Replica) Problem {
 	var since time.Time // when a replica last loaded other secrets
 	for _, replica := range fleet.Current(f.Replicas) {
 		if loaded := replica.Own[r.Name].SecretsSince; loaded.After(since) {
@@ -49,11 +45,16 @@ func (f *Facts) differingSecrets(r *config.Route) []Problem {
 		}
 	}
 	lasting := f.Now.Sub(since) >= deployPeriod
-	failing := slices.DeleteFunc(fleet.Current(f.Replicas), func(replica fleet.Replica) bool {
+	var failing []fleet.Replica
+	rejected := 0
+	for id, replicas := range groups {
+		wrong := s.EvidenceFor(id).WrongSignatures.Count
+		rejected += wrong
 		// Anyone can send a wrong signature, so one is not enough while a rotation may be in progress.
-		wrong := replica.Own[r.Name].WrongSignatures
-		return wrong.Count < persistentCount && (wrong.Count == 0 || !lasting)
-	})
+		if wrong >= persistentCount || wrong > 0 && lasting {
+			failing = append(failing, replicas...)
+		}
+	}
 	p := Problem{
 		Kind: KindSignatures, Subject: "servers", Since: &since, Warning: len(failing) == 0, Notify: lasting,
 		Reason:   describeSecretGroups(groups),
@@ -64,11 +65,12 @@ func (f *Facts) differingSecrets(r *config.Route) []Problem {
 	}
 	if len(failing) > 0 {
 		p.Reason += " Signatures fail on " + listHosts(failing) + "."
-		if rejectionLosesEvent(r) {
-			p.NextStep += redeliver
-		}
 	}
-	return []Problem{p}
+	if rejected > 0 && rejectionLosesEvent(r) {
+		p.Notify = true
+		p.NextStep += redeliver
+	}
+	return p
 }
 
 // describeSecretGroups names the hosts of each group of replicas. The smallest group comes first,

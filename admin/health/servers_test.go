@@ -9,7 +9,6 @@ import (
 	"oncegate/config"
 	"oncegate/telemetry/fleet"
 	"oncegate/transport/agentproto"
-	"oncegate/verify"
 )
 
 // server returns a replica that has been running for a day, and has observed own on the route stripe.
@@ -23,9 +22,19 @@ func server(host string, own fleet.OwnSignals) fleet.Replica {
 
 // evaluateServers evaluates an enforced route whose shared signals show no problem.
 func evaluateServers(replicas ...fleet.Replica) *health.Report {
+	return evaluateRejections(0, replicas...)
+}
+
+// evaluateRejections is like evaluateServers, but wrong signatures in a row have failed with the secrets "old".
+func evaluateRejections(wrong int, replicas ...fleet.Replica) *health.Report {
+	signals := fleet.Signals{SecretsID: "old"}
+	signals.WrongSignatures.Count = wrong
 	route := &config.Route{Name: "stripe", Scope: "stripe", Handling: config.HandleDirect}
 	route.Agent = agentproto.Track
-	return health.Evaluate(&health.Facts{Now: time.Now(), Replicas: replicas, Config: &config.Config{Routes: []*config.Route{route}}})
+	return health.Evaluate(&health.Facts{
+		Now: time.Now(), Replicas: replicas, Config: &config.Config{Routes: []*config.Route{route}},
+		Signals: map[string]fleet.Signals{"stripe": signals},
+	})
 }
 
 func reasonsOf(report *health.Report) string {
@@ -56,8 +65,8 @@ func TestServerWithOtherSecretsIsNamed(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			rotated := fleet.OwnSignals{SecretsID: "new", SecretsSince: time.Now().Add(-c.rotated)}
-			stale := fleet.OwnSignals{SecretsID: c.secrets, WrongSignatures: fleet.Streak{Count: c.wrong}}
-			report := evaluateServers(server("web1", rotated), server("web2", stale), server("web3", rotated))
+			stale := fleet.OwnSignals{SecretsID: c.secrets}
+			report := evaluateRejections(c.wrong, server("web1", rotated), server("web2", stale), server("web3", rotated))
 			if got := reasonsOf(report); got != c.want {
 				t.Errorf("got the problems %q, want %q", got, c.want)
 			}
@@ -68,36 +77,21 @@ func TestServerWithOtherSecretsIsNamed(t *testing.T) {
 	}
 }
 
-// evaluateRejection evaluates a rejected delivery on web1, after web2 has loaded other secrets.
-func evaluateRejection(wrongOnWeb2 int) *health.Report {
-	return evaluateRejections(fleet.Streak{}, wrongOnWeb2)
-}
-
-// evaluateRejections is like evaluateRejection. shared is the wrong signatures of all servers.
-func evaluateRejections(shared fleet.Streak, wrongOnWeb2 int) *health.Report {
-	now := time.Now()
-	route := &config.Route{Name: "stripe", Scope: "stripe", Handling: config.HandleDirect, SecretsID: "new", Verifier: &verify.Verifier{}}
-	signals := fleet.Signals{SecretsID: "old", Unverified: fleet.DailyCount{Hours: map[int64]int{now.Unix(): 1}, Last: now}}
-	signals.WrongSignatures = shared
-	return health.Evaluate(&health.Facts{
-		Now: now, Config: &config.Config{Routes: []*config.Route{route}}, Signals: map[string]fleet.Signals{"stripe": signals},
-		Replicas: []fleet.Replica{
-			server("web1", fleet.OwnSignals{SecretsID: "new", SecretsSince: now}),
-			server("web2", fleet.OwnSignals{SecretsID: "old", WrongSignatures: fleet.Streak{Count: wrongOnWeb2}}),
-		},
-	})
-}
-
-func TestServerThatRejectsIsTheOnlyProblem(t *testing.T) {
-	if report := evaluateRejection(3); len(report.AllProblems()) != 1 {
-		t.Errorf("got the problems %q, want only the one about web2", reasonsOf(report))
-	}
-}
-
-func TestServerThatHasLoadedItsSecretNeedsNoRestart(t *testing.T) {
-	for _, p := range evaluateRejection(0).AllProblems() {
-		if strings.Contains(p.NextStep, "changed since oncegate loaded it") {
-			t.Errorf("got the advice %q, want none about a changed secret", p.NextStep)
+func TestRejectionDuringARotationIsNotifiedIfItLosesTheEvent(t *testing.T) {
+	signals := fleet.Signals{SecretsID: "old"}
+	signals.WrongSignatures.Count = 1
+	for _, neverRetries := range []bool{false, true} {
+		route := &config.Route{Name: "stripe", Scope: "stripe", Handling: config.HandleDirect}
+		route.NeverRetries = neverRetries
+		problems := health.Evaluate(&health.Facts{
+			Now: time.Now(), Config: &config.Config{Routes: []*config.Route{route}}, Signals: map[string]fleet.Signals{"stripe": signals},
+			Replicas: []fleet.Replica{
+				server("web1", fleet.OwnSignals{SecretsID: "new", SecretsSince: time.Now()}),
+				server("web2", fleet.OwnSignals{SecretsID: "old"}),
+			},
+		}).AllProblems()
+		if len(problems) != 1 || problems[0].Notify != neverRetries {
+			t.Errorf("got the problems %+v, want one with Notify = %v", problems, neverRetries)
 		}
 	}
 }
@@ -131,21 +125,6 @@ func TestRefusalNamesItsServerIfThereAreSeveral(t *testing.T) {
 	} {
 		if got := evaluateServers(replicas...).Route("stripe").NextStep; got != want {
 			t.Errorf("the next step is %q, want %q", got, want)
-		}
-	}
-}
-
-func TestRejectionPointsToTheServerWithOtherSecrets(t *testing.T) {
-	persistent := fleet.Streak{Count: fleet.PersistentCount, First: time.Now().Add(-time.Hour), Last: time.Now()}
-	for name, wrong := range map[string]fleet.Streak{"one rejection": {}, "only rejections": persistent} {
-		problems := evaluateRejections(wrong, 1).AllProblems()
-		if len(problems) != 2 {
-			t.Fatalf("%s: got the problems %+v, want two", name, problems)
-		}
-		for _, p := range problems {
-			if text := p.Reason + " " + p.NextStep; strings.Contains(text, "clock") || !strings.Contains(text, "differ from those on web2") {
-				t.Errorf("%s: got %q, want it to name web2, and not the clock", name, text)
-			}
 		}
 	}
 }

@@ -15,9 +15,6 @@ type OwnSignals struct {
 	// nothing more to a reader of the store. SecretsSince is when the replica loaded those secrets.
 	SecretsID    string    `json:"secrets_id,omitempty"`
 	SecretsSince time.Time `json:"secrets_since,omitzero"`
-	// WrongSignatures counts the signatures in the provider's format that have not passed since the
-	// last valid one, or since SecretsSince.
-	WrongSignatures Streak `json:"wrong_signatures,omitzero"`
 	// Agent is the PHP agent's latest failure. It is zero once the agent has worked again.
 	Agent Check `json:"agent,omitzero"`
 }
@@ -29,25 +26,10 @@ type OwnTracker struct {
 	routes map[string]OwnSignals // names come from the configuration, so the map is bounded
 }
 
-// Record notes the signature and the agent's result of one delivery or attempt.
+// Record notes the agent's result of one delivery or attempt.
 func (t *OwnTracker) Record(report *outcome.Report) {
 	if report.AgentResponded || report.AgentError != "" {
 		t.SetAgent(report.Route, report.AgentError)
-	}
-	switch report.Signature {
-	case outcome.SignatureValid:
-		if !report.Test { // a test is signed with this server's own secret
-			t.update(report.Route, func(s OwnSignals) OwnSignals {
-				s.WrongSignatures = Streak{}
-				return s
-			})
-		}
-	case outcome.SignatureWrong:
-		now := time.Now().UTC()
-		t.update(report.Route, func(s OwnSignals) OwnSignals {
-			s.WrongSignatures.merge(Streak{Count: 1, First: now, Last: now}, time.Time{})
-			return s
-		})
 	}
 }
 

@@ -26,32 +26,6 @@ func TestOwnAgentFailureLastsUntilASuccess(t *testing.T) {
 	}
 }
 
-func TestOwnWrongSignaturesAreCountedInARow(t *testing.T) {
-	record := func(report outcome.Report) func(*fleet.OwnTracker) {
-		report.Route = "stripe"
-		return func(own *fleet.OwnTracker) { own.Record(&report) }
-	}
-	for name, c := range map[string]struct {
-		next func(*fleet.OwnTracker)
-		want int
-	}{
-		"wrong signature": {record(outcome.Report{Signature: outcome.SignatureWrong}), 2},
-		"no signature":    {record(outcome.Report{Signature: outcome.SignatureMissing}), 1},
-		"valid signature": {record(outcome.Report{Signature: outcome.SignatureValid}), 0},
-		"valid test":      {record(outcome.Report{Signature: outcome.SignatureValid, Test: true}), 1},
-		"reload":          {func(own *fleet.OwnTracker) { own.SetSecrets("stripe", "old") }, 1},
-		"new secrets":     {func(own *fleet.OwnTracker) { own.SetSecrets("stripe", "new") }, 0},
-	} {
-		var own fleet.OwnTracker
-		own.SetSecrets("stripe", "old")
-		own.Record(&outcome.Report{Route: "stripe", Signature: outcome.SignatureWrong})
-		c.next(&own)
-		if got := own.Signals()["stripe"].WrongSignatures.Count; got != c.want {
-			t.Errorf("%s: the count is %d, want %d", name, got, c.want)
-		}
-	}
-}
-
 func TestSecretsIDReachesOtherReplicasButNotTheAPI(t *testing.T) {
 	var own fleet.OwnTracker
 	own.SetSecrets("stripe", "id-of-the-secrets")

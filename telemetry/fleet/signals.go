@@ -12,21 +12,18 @@ import (
 // signature failures and probe results. Package health derives the route's health from them.
 // Their times come from the replicas' clocks.
 type Signals struct {
-	// SecretsID identifies the secrets and signature settings that a replica has loaded last.
+	// SecretsID identifies the secrets and signature settings of the replica that wrote last, and
+	// Evidence is about those. OtherSecrets has the recent evidence about any others, by their ID.
 	SecretsID string `json:"secrets_id,omitempty"`
+	Evidence
+	OtherSecrets map[string]Evidence `json:"other_secrets,omitempty"`
 	// Path is the path that the route had when the deliveries arrived.
 	Path string `json:"path,omitempty"`
-	// Verified is the time of the last delivery with a valid signature. Unclaimed is the time
-	// of the last verified delivery with the result "unclaimed". Accepted is the time of the
-	// last delivery or attempt that had an event key and was neither rejected nor unclaimed.
-	Verified  time.Time `json:"verified,omitzero"`
+	// Unclaimed is the time of the last verified delivery with the result "unclaimed". Accepted is the
+	// time of the last delivery or attempt that had an event key and was neither rejected nor unclaimed.
 	Accepted  time.Time `json:"accepted,omitzero"`
 	Unclaimed time.Time `json:"unclaimed,omitzero"`
-	// VerifiedWith identifies the secrets that checked the delivery at Verified. They are not those of
-	// SecretsID if an outdated replica was the last to load its own.
-	VerifiedWith string `json:"verified_with,omitempty"`
-	// Arrived is the time of the last request that was verified or accepted. Unlike the fields
-	// above, it outlasts a change of the secrets.
+	// Arrived is the time of the last request that was verified or accepted.
 	Arrived time.Time `json:"arrived,omitzero"`
 	// Tested is the time of the last delivery from `oncegate send` that succeeded. Such
 	// deliveries affect no other field except Gateway and Agent.
@@ -36,11 +33,6 @@ type Signals struct {
 	Succeeded time.Time   `json:"succeeded,omitzero"`
 	Types     []EventType `json:"types,omitempty"`
 
-	// Unverified counts the deliveries that were rejected and could have come from anyone.
-	Unverified DailyCount `json:"unverified,omitzero"`
-	// WrongSignatures counts the signatures in the provider's format that have not passed since the
-	// last valid one.
-	WrongSignatures Streak `json:"wrong_signatures,omitzero"`
 	// LastFailure is the latest persistent value of WrongSignatures. Like Missed, it outlasts a
 	// valid signature and a change of the secrets.
 	LastFailure Streak `json:"last_failure,omitzero"`
@@ -229,29 +221,17 @@ func (c Check) Merge(other Check) Check {
 
 // merge adds newer observations to s.
 func (s *Signals) merge(newer *Signals) {
-	secretsID, path := cmp.Or(newer.SecretsID, s.SecretsID), cmp.Or(newer.Path, s.Path)
-	if path != s.Path {
-		s.Succeeded = time.Time{} // the new path may lead to another handler
+	if path := cmp.Or(newer.Path, s.Path); path != s.Path { // the new path may lead to another handler
+		s.Path = path
+		s.Evidence = Evidence{}
+		s.OtherSecrets = nil
+		s.Accepted = time.Time{}
+		s.Succeeded = time.Time{}
+		s.Tested = time.Time{}
 		s.Arrived = time.Time{}
 		s.Reached = time.Time{}
 	}
-	if secretsID != s.SecretsID || path != s.Path {
-		// Results with other secrets or another path do not show whether the new ones are right.
-		if secretsID != s.VerifiedWith || path != s.Path {
-			s.Verified = time.Time{}
-			s.VerifiedWith = ""
-			s.Accepted = time.Time{}
-		}
-		s.SecretsID = secretsID
-		s.Path = path
-		s.Tested = time.Time{}
-		s.WrongSignatures = Streak{}
-		s.Unverified = DailyCount{}
-	}
-	if newer.Verified.After(s.Verified) {
-		s.Verified = newer.Verified
-		s.VerifiedWith = newer.VerifiedWith
-	}
+	s.mergeEvidence(newer)
 	s.Accepted = later(s.Accepted, newer.Accepted)
 	s.Unclaimed = later(s.Unclaimed, newer.Unclaimed)
 	s.Arrived = later(s.Arrived, newer.Arrived)
@@ -262,7 +242,6 @@ func (s *Signals) merge(newer *Signals) {
 	for _, t := range newer.Types {
 		s.addType(t)
 	}
-	s.WrongSignatures.merge(newer.WrongSignatures, s.Verified)
 	for _, streak := range []Streak{newer.LastFailure, s.WrongSignatures} {
 		if streak.Persistent() && !streak.Last.Before(s.LastFailure.Last) {
 			s.LastFailure = streak
@@ -270,7 +249,6 @@ func (s *Signals) merge(newer *Signals) {
 	}
 	s.Missed.merge(&newer.Missed)
 	s.Unchecked = later(s.Unchecked, newer.Unchecked)
-	s.Unverified.merge(&newer.Unverified)
 	s.Reruns.merge(&newer.Reruns)
 	s.Exceptions.merge(&newer.Exceptions)
 	s.Mismatches.merge(&newer.Mismatches)
