@@ -71,22 +71,13 @@ func (svc *Service) Control(ctx context.Context, c Control) (scope string, err e
 	if err := svc.setSwitches(ctx, scope, &c); err != nil {
 		return "", err
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), followUpTimeout)
-	defer cancel()
-	if err := svc.logControl(ctx, scope, &c); svc.Controlled != nil {
+	entry := deliverylog.NewDecision(deliverylog.Entry{
+		Key: lock.Key{Namespace: svc.Namespace, Scope: scope}, Route: c.Name, Result: c.Action, Details: deliverylog.Details{Who: c.Who, Why: c.Reason},
+	})
+	if err := svc.writeAuditLog(ctx, []deliverylog.Entry{entry}); svc.Controlled != nil {
 		svc.Controlled(scope, c, err)
 	}
 	return scope, nil
-}
-
-// logControl adds c to the audit log.
-func (svc *Service) logControl(ctx context.Context, scope string, c *Control) error {
-	if svc.DeliveryLog == nil {
-		return nil
-	}
-	return svc.DeliveryLog.Write(ctx, []deliverylog.Entry{deliverylog.NewDecision(deliverylog.Entry{
-		Key: lock.Key{Namespace: svc.Namespace, Scope: scope}, Route: c.Name, Result: c.Action, Details: deliverylog.Details{Who: c.Who, Why: c.Reason},
-	})})
 }
 
 // controlScope returns the scope that c.Name refers to, or an error if c.Action does not

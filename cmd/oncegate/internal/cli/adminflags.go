@@ -107,6 +107,11 @@ func (p *program) withLocalAdmin(ctx context.Context, f *configFlags, do func(co
 			return err
 		}
 		direct := server.NewAdmin(store, store, func() *config.Config { return c })
+		direct.Controlled = func(_ string, _ admin.Control, auditErr error) {
+			if auditErr != nil {
+				fmt.Fprintln(p.stderr, "warning: the change was made, but", auditErr)
+			}
+		}
 		if deliveryLog == nil {
 			return do(ctx, direct)
 		}

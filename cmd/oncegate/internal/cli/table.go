@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"bufio"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -39,7 +41,8 @@ func writeTable(w io.Writer, rows [][]string) error {
 	if isTerminal(w) {
 		truncateCells(rows)
 	}
-	table := tabwriter.NewWriter(w, 0, 0, columnGap, ' ', 0)
+	out := bufio.NewWriter(w) // a tabwriter writes each cell and each gap separately
+	table := tabwriter.NewWriter(out, 0, 0, columnGap, ' ', 0)
 	for _, row := range rows {
 		cells := make([]string, len(row))
 		for i, cell := range row {
@@ -50,7 +53,7 @@ func writeTable(w io.Writer, rows [][]string) error {
 		}
 		fmt.Fprintln(table, strings.Join(cells, "\t"))
 	}
-	return table.Flush()
+	return cmp.Or(table.Flush(), out.Flush())
 }
 
 // truncateCells shortens the cells of a table that would be wider than maxTableWidth.

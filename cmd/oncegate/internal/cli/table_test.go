@@ -2,6 +2,7 @@ package cli
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -102,5 +103,20 @@ func TestEventTableShortensLongKeys(t *testing.T) {
 		if shown := onTerminal(t, out.String()); !strings.Contains(shown, want) {
 			t.Errorf("on a terminal, the table lacks %q:\n%s", want, shown)
 		}
+	}
+}
+
+type writeCounter struct{ writes int }
+
+func (c *writeCounter) Write(b []byte) (int, error) {
+	c.writes++
+	return len(b), nil
+}
+
+func TestLongTableIsWrittenInBlocks(t *testing.T) {
+	rows := slices.Repeat([][]string{{"retry", "stripe", "evt_1"}}, 1000)
+	var out writeCounter
+	if err := writeTable(&out, rows); err != nil || out.writes > 10 {
+		t.Errorf("1,000 rows took %d writes, want at most 10 (error: %v)", out.writes, err)
 	}
 }
