@@ -219,21 +219,19 @@ func (tb *tab) learns(phrase string) {
 }
 
 // A screen reader loses its place when the elements of a page are replaced.
-func TestUpdateKeepsAPageThatHasNotChanged(t *testing.T) {
+func TestUpdateKeepsUnchangedElements(t *testing.T) {
 	t.Parallel()
 	g := serve(t, failingApp(t), "")
-	g.deliver(faultyOrder(4471, "database down"), "failed")
+	g.deliver(order(4471), "failed")
 	g.waitForLog(1)
-	tb := g.tab(newBrowser(t), "alice", "/waiting")
-	tb.follow(eventLink)
-	const asOf = `() => document.getElementById("as-of").dateTime`
-	// A duration on the page can change between two updates, so allow several.
-	tb.waitUntil("an update that keeps the heading", func() bool {
-		before := tb.eval(asOf)
-		tb.eval(`() => { window.heading = document.querySelector("h1") }`)
-		tb.waitUntil("an update", func() bool { return tb.eval(asOf) != before })
-		return tb.eval(`() => heading.isConnected`) == "true"
-	})
+	tb := g.tab(newBrowser(t), "alice", "/")
+	tb.waitFor("evt_3Q8xLk4471")
+	tb.eval(`() => { window.heading = document.querySelectorAll("h2")[1] }`)
+	g.deliver(order(4472), "failed")
+	tb.waitFor("evt_3Q8xLk4472")
+	if tb.eval(`() => heading.isConnected`) != "true" {
+		t.Error("an update replaced a heading that has not changed")
+	}
 }
 
 func TestPageSaysWhenItsUpdatesAreHeldBack(t *testing.T) {

@@ -80,6 +80,17 @@ function places() {
   return found;
 }
 
+// updateChildren gives parent the content of next. It keeps each element whose tag and attributes
+// are unchanged, because a screen reader loses its place when the element is replaced.
+function updateChildren(parent, next) {
+  const fresh = [...next.childNodes];
+  if (parent.childNodes.length !== fresh.length) return parent.replaceChildren(...fresh);
+  for (const [i, child] of [...parent.childNodes].entries()) {
+    if (child.cloneNode().isEqualNode(fresh[i].cloneNode())) updateChildren(child, fresh[i]);
+    else child.replaceWith(fresh[i]);
+  }
+}
+
 // replaceMain shows the content of next, and keeps the open drawers, the focus and the scrolling.
 function replaceMain(next) {
   const before = new Map([...places()].map(([name, element]) => [name, {
@@ -87,9 +98,7 @@ function replaceMain(next) {
   }]));
   main.className = next.className;
   main.dataset.revision = next.dataset.revision;
-  if (next.innerHTML === shownHTML) return; // new elements would lose a screen reader's place
-  shownHTML = next.innerHTML;
-  main.replaceChildren(...next.childNodes);
+  updateChildren(main, next);
   for (const [name, element] of places()) {
     const { open, focused, top, left } = before.get(name) ?? {};
     if (open) element.parentElement.open = true;
@@ -99,11 +108,15 @@ function replaceMain(next) {
   showSelected();
 }
 
-// load fetches a page that has data from after the time since. It records a failure in
-// notices[name], and then returns nothing.
-async function load(name, url, since, signal) {
+// superseded is the reason for aborting a request whose answer is no longer needed.
+const superseded = Symbol();
+
+// load fetches a page that has data from after the time since, within limit milliseconds. It records
+// a failure in notices[name], and then returns nothing.
+async function load(name, url, since, limit, request = new AbortController()) {
+  setTimeout(() => request.abort(), limit); // AbortSignal.any would need Safari 17.4
   try {
-    const response = await fetch(url, { headers: { "Oncegate-Shown": since }, signal });
+    const response = await fetch(url, { headers: { "Oncegate-Shown": since }, signal: request.signal });
     const page = new DOMParser().parseFromString(await response.text(), "text/html");
     const content = page.querySelector("main");
     notices[name] = "";
@@ -113,8 +126,8 @@ async function load(name, url, since, signal) {
     }
     if (response.ok || content.dataset.refresh) return { page, content, ok: response.ok };
     notices[name] = `The update failed. ${content.querySelector("h1").textContent}`;
-  } catch (error) {
-    if (error.name !== "AbortError") notices[name] = "oncegate is not responding";
+  } catch { // Safari throws the same error for every abort, whatever its reason
+    if (request.signal.reason !== superseded) notices[name] = "oncegate is not responding";
   }
 }
 
@@ -147,7 +160,7 @@ function show({ page, content, ok }) {
 // refresh updates the page, and returns the time until the next update.
 async function refresh() {
   refreshing = new AbortController();
-  const fresh = await load("refresh", location.href, lastSeen, AbortSignal.any([refreshing.signal, AbortSignal.timeout(70000)]));
+  const fresh = await load("refresh", location.href, lastSeen, 70000, refreshing);
   if (!fresh) return minWait;
   // A page without live updates has replaced the "store is unavailable" screen.
   if (!fresh.content.dataset.refresh) return location.reload();
@@ -160,14 +173,14 @@ async function refresh() {
 
 // checkHealth runs beside refresh, which may be slow or stuck. It returns the time until the next check.
 async function checkHealth() {
-  const fresh = await load("health", "/health", healthSeen, AbortSignal.timeout(20000));
+  const fresh = await load("health", "/health", healthSeen, 20000);
   if (!fresh) return minWait;
   healthSeen = asOf(fresh.page).dateTime;
   const { revision } = fresh.content.dataset;
   outage = fresh.content.dataset.outage;
   showAlarm();
   if (!fresh.ok && updates && !main.matches(".status-screen, .progress-screen")) { // those work without the store
-    refreshing?.abort();
+    refreshing?.abort(superseded);
     show(fresh); // the "store is unavailable" screen
   } else if (revision !== healthRevision && updates) {
     if (healthRevision !== undefined) notices.news = fresh.content.querySelector("h1").textContent;
@@ -211,7 +224,6 @@ main.addEventListener("submit", ({ submitter }) => {
 });
 
 let shownTitle = document.title;
-let shownHTML = main.innerHTML; // as the server sent it
 let lastSeen = asOf()?.dateTime;
 let lastWait = minWait;
 let refreshing; // aborts the refresh that is in progress
@@ -220,7 +232,10 @@ let healthRevision;
 let outage = main.dataset.outage;
 const updates = main.dataset.refresh && repeat(refresh);
 showSelected();
-addEventListener("pageshow", showSelected); // the Back button restores checkboxes
+// Despite no-store, the Back button can restore a page as it was left: with a busy button, or after a logout.
+addEventListener("pageshow", ({ persisted }) => {
+  if (persisted) location.reload();
+});
 setInterval(showRelativeTimes, 1000);
 if (asOf()) { // someone is logged in
   repeat(checkHealth);
