@@ -9,7 +9,7 @@ import (
 // Traefik matches a path in which %2F is still encoded, but Django and Laravel decode it before they
 // choose a handler.
 func TestTraefikRulesMatchEncodedSlashes(t *testing.T) {
-	rules := regexp.MustCompile("PathRegexp\\(`(.+?)`\\)").FindAllStringSubmatch(readFile(t, "guides/other-frameworks.md"), -1)
+	rules := regexp.MustCompile("PathRegexp\\(`(.+?)`\\)").FindAllStringSubmatch(readFile(t, "guides/compose.md"), -1)
 	if len(rules) == 0 {
 		t.Fatal("the guide has no rule for Traefik")
 	}

@@ -78,7 +78,7 @@ const recreateOncegate = "docker compose up -d --force-recreate oncegate\n"
 // addOncegateService adds the guide's service to a Compose project, in compose.override.yaml. It
 // returns a function that turns the guide's commands into a script.
 func (s *site) addOncegateService(t *testing.T) (operate func(commands string) string) {
-	guide := readFrameworksGuide(t, "Docker Compose")
+	guide := readSection(t, "compose.md", "Add the service")
 	s.add(t, ".env", s.configureExpress(t, "http://web:8000"))
 	s.add(t, "compose.override.yaml", guide["yaml"][0])
 	s.replace(t, "compose.override.yaml", "9181:9181", fmt.Sprint(s.dashboardPort, ":9181"))
@@ -108,7 +108,7 @@ func TestExpressInCompose(t *testing.T) {
 
 func TestExpressOnAPaaS(t *testing.T) {
 	t.Parallel()
-	guide := readFrameworksGuide(t, "PaaS")
+	guide := readSection(t, "paas.md", "Add oncegate")
 	web := strings.TrimSpace(strings.TrimPrefix(guide["procfile"][0], "web: "))
 	s := newSite(t, "express")
 	s.balanced = true
