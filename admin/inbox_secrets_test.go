@@ -14,7 +14,7 @@ func TestWaitingEventIsReportedUnlessAReplicaMayVerifyIt(t *testing.T) {
 	replica := func(secretsID string, hasFailed bool) fleet.Replica {
 		return fleet.Replica{State: fleet.ReplicaUp, Load: fleet.Load{
 			Own:     map[string]fleet.OwnSignals{"stripe": {SecretsID: secretsID}},
-			Workers: map[string]fleet.Workers{"stripe": {SecretRemoved: hasFailed}},
+			Workers: map[string]fleet.Workers{"stripe": {Unverified: hasFailed}},
 		}}
 	}
 	for name, test := range map[string]struct {
@@ -27,7 +27,7 @@ func TestWaitingEventIsReportedUnlessAReplicaMayVerifyIt(t *testing.T) {
 		"has other secrets that fail too": {replica("old", true), true},
 	} {
 		replicas := []fleet.Replica{replica("new", true), test.other}
-		if got := svc.inboxOf("stripe", lock.Backlog{}, replicas).SecretChanged; got != test.want {
+		if got := svc.inboxOf("stripe", lock.Backlog{}, replicas).Unverified; got != test.want {
 			t.Errorf("if the other replica %s, got %v, want %v", name, got, test.want)
 		}
 	}

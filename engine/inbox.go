@@ -101,7 +101,7 @@ func (j *job) store(ctx context.Context, req *lock.Request, draining bool) lock.
 		req.NoStore = false
 	}
 	o := inbox.AcceptOptions{Queue: j.queue(), Full: draining || j.engine.inbox.Full(j.Route.Scope), Delay: j.Route.Inbox.Delay}
-	o.Unverified = func(stored []byte) bool { return j.engine.Table().SecretRemoved(j.Route.Scope, stored) }
+	o.Unverified = func(stored []byte) bool { return j.engine.Table().Unverified(j.Route.Scope, stored) }
 	d := j.engine.inbox.Accept(ctx, req, o)
 	if d.Stored > 0 && d.Record.Schedule.Queue != o.Queue {
 		j.engine.log.Warn("inbox event may run out of order, because its object's queue is full or slow",

@@ -209,7 +209,7 @@ func TestDeadLetterIsAWarningUntilTheRetryWindowHasPassed(t *testing.T) {
 
 func TestInboxWithAFailureIsFailing(t *testing.T) {
 	for name, in := range map[string]admin.Inbox{
-		"no secret verifies an event": {SecretChanged: true},
+		"no secret verifies an event": {Unverified: true},
 		"an hour behind":              {Overdue: time.Hour.Seconds()},
 		"full":                        {Full: 100},
 	} {
