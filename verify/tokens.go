@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 
 	"oncegate/delivery"
 )
@@ -18,8 +19,8 @@ const (
 )
 
 // WithoutTokens returns a copy of d without the tokens and passwords that match v's secrets, which
-// signing can supply again. Unlike Redact, it leaves the rest of the target unchanged, and a short
-// token elsewhere in the body, because that may also be a word in the event.
+// signing can supply again. Unlike Redact, it leaves the path unchanged, and a short token
+// elsewhere in the query or body, because that may also be a word in the event.
 func (v *Verifier) WithoutTokens(d *delivery.Delivery) *delivery.Delivery {
 	if v == nil {
 		return d
@@ -37,12 +38,15 @@ func (v *Verifier) WithoutTokens(d *delivery.Delivery) *delivery.Delivery {
 			s.put(&rest, "")
 		}
 	}
+	if path, query, ok := strings.Cut(rest.Target, "?"); ok {
+		rest.Target = path + "?" + string(v.withoutEchoedTokens([]byte(query)))
+	}
 	rest.Body = v.withoutEchoedTokens(rest.Body)
 	return &rest
 }
 
-// withoutEchoedTokens removes v's long tokens from body. Viva and Adobe Sign repeat the URL in each
-// event, and Xendit its header.
+// withoutEchoedTokens removes v's long tokens from a body or query. Viva and Adobe Sign repeat the
+// URL in each event, and Xendit its header.
 func (v *Verifier) withoutEchoedTokens(body []byte) []byte {
 	if len(body) > maxEchoingBody {
 		return body

@@ -29,7 +29,7 @@ const (
 )
 
 // newServer returns the top-level settings of a server whose SQLite store has a spare key of its own.
-func newServer(t *testing.T) string {
+func newServer(t testing.TB) string {
 	t.Helper()
 	dir := t.TempDir()
 	if err := disk.CreateSecret(filepath.Join(dir, config.SpareKeyFile)); err != nil {
@@ -38,7 +38,7 @@ func newServer(t *testing.T) string {
 	return "state_dir: " + dir
 }
 
-func routeOn(t *testing.T, server, settings string) *config.Route {
+func routeOn(t testing.TB, server, settings string) *config.Route {
 	t.Helper()
 	text := fmt.Sprintf("upstream: http://127.0.0.1:1\npublic_url: https://shop.example\n%s\nroutes:\n  acme: {path: /hook, %s}\n", server, settings)
 	c, err := configfile.Load(configfile.Options{Path: "shop.yaml", Overlay: map[string]string{"shop.yaml": text}, Env: []string{"HOME=" + t.TempDir()}})
