@@ -79,11 +79,11 @@ func (r *rotation) deliver(p *process) {
 // untruths returns the statements of the health report that contradict what has happened.
 func (r *rotation) untruths() (found []string) {
 	route := &config.Route{Name: "stripe", Scope: "stripe", Handling: config.HandleDirect, Verifier: &verify.Verifier{}}
+	route.SecretsID = "new" // the command that asks for the report has read the corrected configuration
 	facts := &health.Facts{Now: time.Now(), Config: &config.Config{Routes: []*config.Route{route}}}
 	loaded := map[string]bool{}
 	for host, p := range r.running {
 		loaded[p.secret] = true
-		route.SecretsID = p.secret
 		facts.Replicas = append(facts.Replicas, fleet.Replica{
 			Host: host, State: fleet.ReplicaUp, Started: p.started, LastSeen: facts.Now, Load: fleet.Load{Own: p.own.Signals()},
 		})
@@ -96,12 +96,28 @@ func (r *rotation) untruths() (found []string) {
 	state := report.Routes[0].State
 	hasWorked := loaded["new"] && r.accepted > 0
 	keepsRejecting := loaded["old"] && r.rejected >= fleet.PersistentCount
+	var advice string
+	for _, p := range report.AllProblems() {
+		advice += p.NextStep
+	}
+	advisesRestart := strings.Contains(advice, "has changed since oncegate loaded it")
+	_, blamed, _ := strings.Cut(reasonsOf(report), "Signatures fail on ")
+	blames := func(host string) bool { return strings.Contains(blamed, host) }
+	var healthy []string
+	for host, p := range r.running {
+		if p.secret == "new" {
+			healthy = append(healthy, host)
+		}
+	}
 	for statement, untrue := range map[string]bool{
 		"signatures pass again":   loaded["old"] && strings.Contains(reasonsOf(report), "pass again"),
 		"not yet confirmed":       hasWorked && state == health.Unconfirmed,
 		"protected":               !hasWorked && state == health.Protected,
 		"not failing":             keepsRejecting && state != health.Failing,
 		"failing":                 !loaded["old"] && state == health.Failing,
+		"a restart is needed":     advisesRestart && loaded["new"],
+		"no restart is needed":    !advisesRestart && !loaded["new"] && state == health.Failing,
+		"a healthy server fails":  slices.ContainsFunc(healthy, blames),
 		"two problems":            len(report.AllProblems()) > 1,
 		"no provider has reached": r.accepted+r.rejected > 0 && strings.Contains(report.Headline, "No provider"),
 	} {
