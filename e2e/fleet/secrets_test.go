@@ -37,7 +37,7 @@ func newSplitSite(t *testing.T) *splitSite {
 	return s
 }
 
-func (s *splitSite) awaitStatus(text string) {
+func (s *site) awaitStatus(text string) {
 	s.t.Helper()
 	testenv.Eventually(s.t, "status reports: "+text, func() bool {
 		out, _ := s.command("status").Output() // fails if there is a problem
@@ -110,4 +110,32 @@ func TestOutdatedReplicaPreventsSigningAgain(t *testing.T) {
 	}
 	s.run("inbox", "resume", "inbox", "--reason=test")
 	s.wantEachEventOnceWithCurrentSecret()
+}
+
+// restartWith replaces the replicas one by one with replicas that have the given secret.
+func (s *site) restartWith(secret string) {
+	s.sender.Close()
+	for i, replica := range s.replicas {
+		replica.Stop(s.t)
+		s.replicas[i] = binary.Serve(s.t, harness.Config{Upstream: s.app.URL, Top: s.top(), Routes: strings.ReplaceAll(routes, harness.Secret, secret)})
+	}
+}
+
+func TestRestartedReplicasReportEventsThatNeedAnOutdatedSecret(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 2, "store: "+testenv.Postgres(t).URL("postgres"))
+	s.run("inbox", "pause", "inbox", "--reason=test")
+	for _, replica := range s.replicas {
+		testenv.Eventually(t, "the replica pauses", func() bool { return replica.Metric(t, "oncegate_inbox_paused") == 1 })
+	}
+	s.deliver("/inbox", s.newEvents("/inbox", 1))
+	s.restartWith("whsec_afterTheRotation")
+	s.awaitStatus("--status pending --re-sign")
+
+	s.restartWith(harness.Secret)
+	if out, err := s.command("status").Output(); err != nil || strings.Contains(string(out), "--re-sign") {
+		t.Errorf("after the repair, got %v, want no failure and no advice to sign again:\n%s", err, out)
+	}
+	s.run("inbox", "resume", "inbox", "--reason=test")
+	s.wantEachEventOnce()
 }

@@ -44,7 +44,7 @@ func (f *fixture) watched(count countFunc) (*replica, *watchedStore) {
 	store := &watchedStore{Store: f.store, count: count}
 	r := &replica{fixture: f, gate: f.idle().gate}
 	r.Inbox = dispatch.New(dispatch.Options{Gate: r.gate, Store: store, Namespace: "shop", Log: slog.New(slog.DiscardHandler)})
-	s := &dispatch.Scope{Inbox: f.settings, On: true, Policy: inbox.NewPolicy(&f.policy, f.settings.Schedule)}
+	s := &dispatch.Scope{Inbox: f.settings, On: true, Policy: inbox.NewPolicy(&f.policy, f.settings.Schedule), DryRun: verifiesAll}
 	s.Deliver = func(ctx context.Context, e *inbox.DueEvent) (engine.Result, error) {
 		return r.deliver(ctx, e, &s.Policy.Claims), nil
 	}
