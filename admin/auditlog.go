@@ -80,6 +80,9 @@ func runResult(run *Run) RetryResult {
 	case outcome.Unknown:
 		return RetryUnanswered
 	}
+	if run.Sent {
+		return RetryFailed
+	}
 	return RetryNotSent
 }
 
@@ -139,15 +142,60 @@ func (svc *Service) newBulkEntry(req *Decision) *bulkEntry {
 }
 
 func (b *bulkEntry) count(ctx context.Context, outcomes []Outcome) {
-	for i := range outcomes {
-		outcomes[i].CountIn(&b.totals.Counts)
-		if outcomes[i].audited != nil {
+	var skipped []Outcome
+	for _, o := range outcomes {
+		o.CountIn(&b.totals.Counts)
+		if o.audited != nil {
 			b.newer++
+		} else if !o.stopped && !o.Failed() {
+			skipped = append(skipped, o)
 		}
 	}
+	b.writeSkipped(ctx, skipped)
 	if b.newer >= rewriteAfter || b.newer > 0 && time.Since(b.entry.Last) >= rewriteInterval {
 		b.write(ctx, RetryStarted)
 	}
+}
+
+// writeSkipped gives each of the skipped events an entry, unless only one event was selected.
+func (b *bulkEntry) writeSkipped(ctx context.Context, skipped []Outcome) {
+	if len(skipped) == 0 || b.totals.Selected == 1 {
+		return
+	}
+	var refs []Ref
+	var entries []deliverylog.Entry
+	for _, o := range skipped {
+		refs = append(refs, o.Ref())
+		entries = append(entries, b.skippedEntry(&o))
+	}
+	// Read the keys only now, so that an event that was forgotten during the retry stays forgotten.
+	limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), statusTimeout)
+	defer cancel()
+	next := 0
+	for r, err := range b.svc.claims(limited, refs) {
+		if err == nil {
+			entries[next].Text = r.Text
+			next++
+		}
+	}
+	b.newer += len(entries)
+	_ = b.svc.writeAuditLog(ctx, entries) // a retry goes on without the log
+}
+
+func (b *bulkEntry) skippedEntry(o *Outcome) deliverylog.Entry {
+	result, why := RetryRejected, o.Error
+	switch {
+	case o.AlreadyDone():
+		result, why = RetryAlreadyDone, "the event was finished after it was selected"
+	case o.Code == codeStale:
+		result = RetryChanged
+	case o.Code == codeSkipped:
+		result = RetryUnconfirmed
+	}
+	details := deliverylog.Details{Who: b.entry.Who, Why: b.entry.Why, Ended: string(result), Detail: why}
+	e := deliverylog.NewDecision(deliverylog.Entry{Key: b.svc.keyOf(o.Ref()), Route: o.Scope, Result: Skipped, Details: details})
+	e.Kind = deliverylog.KindSkipped
+	return e
 }
 
 // write saves the entry as the newest one, unless only one event was selected.
@@ -159,6 +207,7 @@ func (b *bulkEntry) write(ctx context.Context, result RetryResult) {
 	b.entry.Last = time.Now()
 	b.entry.Ended = string(result)
 	b.entry.Totals = new(b.totals)
+	b.entry.Totals.Failed += b.totals.Unsent
 	// A retry goes on without the log. The events' own entries report that in Outcome.Unlogged.
 	err := b.svc.writeAuditLog(ctx, []deliverylog.Entry{b.entry})
 	if err != nil && result != RetryStarted && b.svc.DeliveryLog != nil {

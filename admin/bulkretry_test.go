@@ -84,6 +84,12 @@ func (s *shop) bulkEntries() []deliverylog.Entry {
 	return slices.DeleteFunc(slices.Clone(s.audit.entries), func(e deliverylog.Entry) bool { return e.Result != admin.BulkRetry })
 }
 
+// asStored returns c in the form that earlier releases can read.
+func asStored(c deliverylog.Counts) deliverylog.Counts {
+	c.Failed += c.Unsent
+	return c
+}
+
 func TestBulkEntryHasTheTotalsAndTheReasonForStopping(t *testing.T) {
 	for name, c := range stops {
 		withShop(t, oldSecret, func(t *testing.T, s *shop) {
@@ -95,7 +101,7 @@ func TestBulkEntryHasTheTotalsAndTheReasonForStopping(t *testing.T) {
 			if len(entries) != 1 {
 				t.Fatalf("if %s, the retry has %d entries, want 1", name, len(entries))
 			}
-			if got := entries[0].Totals; got.Selected != 15 || got.Counts != want.Counts || got.Skipped == 0 {
+			if got := entries[0].Totals; got.Selected != 15 || got.Counts != asStored(want.Counts) || got.Skipped == 0 {
 				t.Errorf("if %s, the totals are %+v, want 15 selected and %s", name, got, want)
 			}
 			if got := entries[0].Ended; got != string(c.result) {
@@ -167,11 +173,11 @@ func TestEntryWithoutAnEndShowsItsTotalsSoFar(t *testing.T) {
 }
 
 func TestCSVHasTheTotalsAfterTheOtherColumns(t *testing.T) {
-	entry := admin.LogEntry{Action: admin.BulkRetry, Result: admin.RetryFinished, Totals: &deliverylog.RetryTotals{Selected: 57, Succeeded: 29, Failed: 8, Skipped: 20}}
+	entry := admin.LogEntry{Action: admin.BulkRetry, Result: admin.RetryFinished, Totals: &deliverylog.RetryTotals{Selected: 57, Succeeded: 29, Failed: 5, Unsent: 3, Skipped: 20}}
 	var got strings.Builder
 	err := admin.ExportDecisions(&got, func(yield func([]admin.LogEntry, error) bool) { yield([]admin.LogEntry{entry}, nil) })
-	const want = "at,action,route,key,who,reason,digest,result,selected,succeeded,scheduled,not_sent,failed,skipped,already_done,stopped_by\n" +
-		"0001-01-01T00:00:00Z,bulk-retry,,,,,,finished,57,29,0,0,8,20,0,\n"
+	const want = "at,action,route,key,who,reason,digest,result,selected,succeeded,scheduled,not_sent,failed,skipped,already_done,stopped_by,unsent\n" +
+		"0001-01-01T00:00:00Z,bulk-retry,,,,,,finished,57,29,0,0,5,20,0,,3\n"
 	if err != nil || got.String() != want {
 		t.Errorf("got %q and %v, want %q", &got, err, want)
 	}
@@ -224,6 +230,6 @@ func TestRetryOfADoneEventThatCannotBeSentIsAFailure(t *testing.T) {
 	withShop(t, oldSecret+", store_requests: full", func(_ *testing.T, s *shop) {
 		s.deliver(200, "e1")
 		endRunsAs(outcome.Busy)(s, nil)
-		s.decide(s.decision(admin.ActionRetry, "e1"), "1 of 1 failed", 0)
+		s.decide(s.decision(admin.ActionRetry, "e1"), "1 of 1 could not be sent", 0)
 	})
 }

@@ -20,7 +20,7 @@ import (
 // A LogEntry is one entry in the audit log.
 type LogEntry struct {
 	At         time.Time   `json:"at"`                   // the time of the action; for bulk-retry, of its end or latest progress
-	Action     string      `json:"action"`               // an event action, bulk-retry for a retry of several events, or pause, resume or drain for an inbox or queue
+	Action     string      `json:"action"`               // an event action, bulk-retry for a retry of several events, skipped for an event that it left unchanged, or pause, resume or drain for an inbox or queue
 	Who        string      `json:"who"`                  // the operator
 	Reason     string      `json:"reason"`               // the operator's reason
 	Route      string      `json:"route"`                // the affected route, or the events' scope; empty if they have several
@@ -29,20 +29,25 @@ type LogEntry struct {
 	Unreadable bool        `json:"unreadable,omitempty"` // the operator, reason and key are corrupt, or their encryption key is missing
 
 	// How a retry ended: succeeded, failed, unanswered, not_sent, scheduled, allowed or started. For
-	// bulk-retry: finished, interrupted, shutdown, app_failed, store_failed, blocked or started.
+	// bulk-retry: finished, interrupted, shutdown, app_failed, store_failed, blocked or started. For
+	// skipped: changed, already_done, unconfirmed or rejected.
 	Result RetryResult              `json:"result,omitempty"`
 	Status int                      `json:"status,omitempty"` // for a retry that failed, the response's HTTP status
+	Error  string                   `json:"error,omitempty"`  // for skipped, why the event was skipped
 	Totals *deliverylog.RetryTotals `json:"totals,omitempty"` // for bulk-retry, what became of the events
 }
 
 // BulkRetry is the LogEntry.Action of a retry of several events. Each event also has its own entry,
-// unless it was skipped.
+// unless the retry stopped before its turn, or the store failed.
 const BulkRetry = "bulk-retry"
+
+// Skipped is the LogEntry.Action for an event that a BulkRetry has left unchanged for a reason of its own.
+const Skipped = "skipped"
 
 // LeftEvents reports whether e is a BulkRetry that may have left events unfinished.
 func (e LogEntry) LeftEvents() bool {
 	t := e.Totals
-	return t != nil && (e.Result == RetryStarted || t.NotSent+t.Failed+t.Skipped > 0)
+	return t != nil && (e.Result == RetryStarted || t.NotSent+t.Unsuccessful() > 0)
 }
 
 // A RetryResult is the way in which an operator's retry ended.
@@ -67,6 +72,14 @@ const (
 	RetryAppFailed   RetryResult = "app_failed"   // MaxFailures requests in a row failed, the last one at the app
 	RetryStoreFailed RetryResult = "store_failed" // the same, but the last one at the store
 	RetryBlocked     RetryResult = "blocked"      // the same, but the last one had another obstacle, such as a lock
+)
+
+// The reasons for which a retry of several events skips one.
+const (
+	RetryChanged     RetryResult = "changed"      // the event changed after it was selected
+	RetryAlreadyDone RetryResult = "already_done" // the same, and it is done
+	RetryUnconfirmed RetryResult = "unconfirmed"  // the confirmed preview did not include it as it is now
+	RetryRejected    RetryResult = "rejected"     // it cannot be retried, or needs a confirmation
 )
 
 // An AuditQuery selects a page of the audit log.
@@ -108,14 +121,24 @@ func (svc *Service) Decisions(ctx context.Context, q AuditQuery) (AuditPage, err
 	if err != nil {
 		return AuditPage{}, err
 	}
+	query.Decisions, query.Skipped = false, true // one query for both kinds would sort the whole audit log
+	skipped, err := svc.DeliveryLog.Find(ctx, query)
+	if err != nil {
+		return AuditPage{}, err
+	}
+	entries = append(entries, skipped...)
 	slices.SortFunc(entries, func(a, b deliverylog.Entry) int {
 		return cmp.Or(b.Last.Compare(a.Last), bytes.Compare(b.ID[:], a.ID[:]))
 	})
+	entries = entries[:min(len(entries), q.Limit)]
 	for i := range entries {
 		e := &entries[i]
+		if e.Totals != nil {
+			e.Totals.Failed -= e.Totals.Unsent
+		}
 		page.Decisions = append(page.Decisions, LogEntry{
 			At: e.Last, Action: e.Result, Who: e.Who, Reason: e.Why, Route: e.Route, Digest: e.Key.Digest, Key: e.Text, Unreadable: e.Unreadable,
-			Result: RetryResult(e.Ended), Status: e.EndedWith, Totals: e.Totals,
+			Result: RetryResult(e.Ended), Status: e.EndedWith, Error: e.Detail, Totals: e.Totals,
 		})
 	}
 	if len(entries) == q.Limit {
@@ -178,7 +201,7 @@ func ExportDecisions(w io.Writer, pages iter.Seq2[[]LogEntry, error]) error {
 	return nil
 }
 
-var totalsColumns = []string{"selected", "succeeded", "scheduled", "not_sent", "failed", "skipped", "already_done", "stopped_by"}
+var totalsColumns = []string{"selected", "succeeded", "scheduled", "not_sent", "failed", "skipped", "already_done", "stopped_by", "unsent"}
 
 // totalsCells returns a cell for each of totalsColumns. They are empty if t is nil.
 func totalsCells(t *deliverylog.RetryTotals) (cells []string) {
@@ -188,5 +211,5 @@ func totalsCells(t *deliverylog.RetryTotals) (cells []string) {
 	for _, n := range []int{t.Selected, t.Succeeded, t.Scheduled, t.NotSent, t.Failed, t.Skipped, t.AlreadyDone} {
 		cells = append(cells, strconv.Itoa(n))
 	}
-	return append(cells, inertCell(t.StoppedBy))
+	return append(cells, inertCell(t.StoppedBy), strconv.Itoa(t.Unsent))
 }

@@ -135,7 +135,7 @@ func (svc *Service) eraseFromLog(ctx context.Context, action Action, outcomes []
 }
 
 // eraseResponses removes the app's responses and error messages from an event's log entries. It also
-// overwrites entries that cannot be decrypted, because they may contain those. Decisions do not.
+// overwrites entries that cannot be decrypted, because they may contain those. The audit log's do not.
 func (svc *Service) eraseResponses(ctx context.Context, key lock.Key) error {
 	entries, err := svc.allEntries(ctx, key)
 	if err != nil {
@@ -144,7 +144,7 @@ func (svc *Service) eraseResponses(ctx context.Context, key lock.Key) error {
 	var erased []deliverylog.Entry
 	for _, e := range entries {
 		mayQuoteApp := e.Response != nil || e.Detail != "" || e.Unreadable
-		if e.Kind == deliverylog.KindDecision || !mayQuoteApp {
+		if e.Kind.Audited() || !mayQuoteApp {
 			continue
 		}
 		if e.Response != nil {

@@ -63,7 +63,7 @@ func (l *loggedEvent) record() lock.Record {
 		if e.EventTags != nil {
 			r.Tags = e.EventTags
 		}
-		if r.Exists() || seen && e.Kind == deliverylog.KindDecision {
+		if r.Exists() || seen && e.Kind.Audited() {
 			continue
 		}
 		r.FirstSeen = max(r.FirstSeen, time.Since(e.First))

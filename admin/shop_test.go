@@ -62,7 +62,7 @@ func withShop(t *testing.T, settings string, test func(*testing.T, *shop)) {
 			},
 			Resend: func(ctx context.Context, scope string, request []byte, reopenings lock.Reopenings) (admin.Run, error) {
 				report, err := s.Engine.Resend(ctx, scope, request, reopenings)
-				return admin.Run{Result: string(report.Result), Attempt: report.Attempt, Status: report.Status}, err
+				return admin.Run{Result: string(report.Result), Attempt: report.Attempt, Status: report.Status, Sent: report.Run.Reached()}, err
 			},
 		}
 		s.Inbox.Start()

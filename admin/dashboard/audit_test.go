@@ -50,7 +50,7 @@ func TestAuditLogShowsWhatARetryHasLeft(t *testing.T) {
 		f.post(s, "/decide", form)
 		f.shows("/audit", "30 events</b> on stripe", "still running, or its end was not recorded", "View the unfinished events")
 		time.Sleep(time.Minute)
-		f.shows("/audit", "10 of 30 failed, 20 skipped. It stopped because 10 retries in a row failed; check the app")
+		f.shows("/audit", "10 of 30 failed, 20 skipped. It stopped because 10 retries in a row did not succeed; check the app")
 		f.shows(f.linkOn("/audit", "View the unfinished events"), "evt_29")
 	})
 }
@@ -60,5 +60,24 @@ func TestAuditLogMarksAFailedRetryAndShowsItsStatus(t *testing.T) {
 		f.log("evt_other", deliverylog.Entry{})
 		f.post(s, "/decide", form)
 		f.shows("/audit", `class="badge is-failed"`, "failed with status 500")
+	})
+}
+
+func TestAuditLogNamesASkippedEvent(t *testing.T) {
+	withRetry(t, 2, "fresh", func(f *fixture, s *admin.Session, form url.Values, _ *atomic.Int64) {
+		f.log("evt_other", deliverylog.Entry{})
+		f.put("evt_1", lock.Record{State: lock.StateUnknown})
+		f.post(s, "/decide", form)
+		f.shows("/audit", "1 of 2 succeeded, 1 skipped", `is-skipped">skipped</span>`, ">evt_1</a>", "The event has changed since it was shown")
+		f.shows(f.eventPath("evt_1"), "Skipped by an operator")
+		f.omits(f.eventPath("evt_1"), "s decision: ")
+	})
+}
+
+func TestUnsentRetryIsAlarmingButNotFailed(t *testing.T) {
+	withRetry(t, 2, "unreached", func(f *fixture, s *admin.Session, form url.Values, _ *atomic.Int64) {
+		f.log("evt_other", deliverylog.Entry{})
+		f.shows(f.post(s, "/decide", form), "Retry: 2 of 2 could not be sent", "card bad")
+		f.shows("/audit", "2 of 2 could not be sent.", "View the unfinished events")
 	})
 }

@@ -155,7 +155,7 @@ func (p *proposal) decided(action admin.Action, outcomes []admin.Outcome) *view 
 	if slices.ContainsFunc(p.Events, admin.Event.Partial) && action == admin.ActionRetry && summary.Succeeded > 0 {
 		title, tone = title+"; check the steps", "warn"
 	}
-	if summary.Failed+summary.Skipped > 0 {
+	if summary.Unsuccessful() > 0 {
 		tone = "bad"
 	}
 	return &view{Template: "decided", Title: title, Data: struct {

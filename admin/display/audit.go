@@ -8,6 +8,9 @@ import (
 
 // RetryEnding tells how a retry in the audit log ended.
 func RetryEnding(e admin.LogEntry) string {
+	if e.Action == admin.Skipped {
+		return Sentence(Capital(e.Error))
+	}
 	if e.Totals != nil && e.Result != admin.RetryStarted {
 		text := Sentence(Summary{Counts: e.Totals.Counts}.String())
 		if who := e.Totals.StoppedBy; who != "" && e.Result == admin.RetryInterrupted {

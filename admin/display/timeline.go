@@ -13,6 +13,8 @@ func EntryTitle(e *admin.TimelineEntry) string {
 	switch e.Kind {
 	case "decision":
 		return "Operator's decision: " + e.Result
+	case "skipped":
+		return "Skipped by an operator's retry"
 	case "marker":
 		return fmt.Sprint("Checked the result of attempt ", e.Attempt)
 	}
@@ -61,6 +63,8 @@ func Remarks(e *admin.TimelineEntry) string {
 		return "cannot be decrypted: the key is missing from encryption_keys"
 	case e.Kind == "decision":
 		return fmt.Sprintf("by %s: %s", e.Who, e.Why)
+	case e.Kind == "skipped":
+		return fmt.Sprintf("by %s: %s (%s)", e.Who, e.Why, e.Detail)
 	}
 	var words []string
 	for _, w := range []struct {

@@ -59,7 +59,7 @@ func TestRetryOutlivesItsTabAndARestart(t *testing.T) {
 	bob.omits("Stop after the current event")
 	bob.follow("Open the audit log")
 	bob.shows(
-		"alice: the database is back 2 of 16 succeeded, 10 failed, 4 skipped. It stopped because 10 retries in a row failed; check the app",
+		"alice: the database is back 2 of 16 succeeded, 10 failed, 4 skipped. It stopped because 10 retries in a row did not succeed; check the app",
 		"14 events on stripe ops for bob: once more The retry is still running, or its end was not recorded. View the unfinished events",
 		"failed with status 500",
 	)

@@ -92,6 +92,21 @@ func TestDecisionsOfOneInstantArePaged(t *testing.T) {
 	})
 }
 
+func TestSkippedEventsAreSelectedApartFromDecisions(t *testing.T) {
+	onStores(t, func(t *testing.T, open opener) {
+		s, now := open(sqllog.Options{}), time.Now().UTC().Truncate(time.Microsecond)
+		retry, skipped := decision(2, "evt_1", now), decision(3, "evt_1", now)
+		skipped.Kind = deliverylog.KindSkipped
+		write(t, s, entry(1, "evt_1", now), retry, skipped)
+		if got := findInShop(t, s, deliverylog.Query{Decisions: true}); !reflect.DeepEqual(got, []deliverylog.Entry{retry}) {
+			t.Errorf("the decisions are %+v, want only %+v", got, retry)
+		}
+		if got := findInShop(t, s, deliverylog.Query{Skipped: true}); !reflect.DeepEqual(got, []deliverylog.Entry{skipped}) {
+			t.Errorf("the skipped events are %+v, want only %+v", got, skipped)
+		}
+	})
+}
+
 func smallLog(t *testing.T) *sqllog.Store {
 	return must(t)(sqllog.SQLite(filepath.Join(t.TempDir(), "deliveries.db"), sqllog.Options{MaxSize: 256 << 10}))
 }

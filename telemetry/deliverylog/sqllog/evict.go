@@ -57,7 +57,7 @@ func (s *Store) evictOldest(ctx context.Context, namespace string) error {
 		return err
 	}
 	limit := min(n/evictDivisor+1, maxEvicted)
-	deleted, err := s.deleteOldest(ctx, namespace, notDecision, limit)
+	deleted, err := s.deleteOldest(ctx, namespace, notAudited, limit)
 	if err == nil && deleted == 0 {
 		_, err = s.deleteOldest(ctx, namespace, "TRUE", limit)
 	}
@@ -93,7 +93,7 @@ func (s *Store) deleteOldest(ctx context.Context, namespace, condition string, l
 
 // oldestHour returns the hour of the oldest entry that is not a decision, or else the current hour.
 func (s *Store) oldestHour(ctx context.Context, namespace string) (int64, error) {
-	oldest, err := s.integers(ctx, "SELECT last_at FROM @ WHERE namespace = ? AND "+notDecision+" ORDER BY last_at LIMIT 1", namespace)
+	oldest, err := s.integers(ctx, "SELECT last_at FROM @ WHERE namespace = ? AND "+notAudited+" ORDER BY last_at LIMIT 1", namespace)
 	if len(oldest) == 0 {
 		return hourOf(time.Now()), err
 	}

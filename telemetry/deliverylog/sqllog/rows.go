@@ -25,8 +25,8 @@ const (
 	ofEvent     = ofNamespace + " AND digest_prefix = ? AND digest = ?"
 )
 
-// notDecision is the SQL condition for the entries that are not part of the audit log.
-var notDecision = fmt.Sprint("kind <> ", int(deliverylog.KindDecision))
+// notAudited is the SQL condition for the entries that are not part of the audit log.
+var notAudited = fmt.Sprintf("kind NOT IN (%d, %d)", deliverylog.KindDecision, deliverylog.KindSkipped)
 
 // isRerun returns the SQL condition for [deliverylog.Query.Reruns].
 func isRerun() string {
@@ -81,6 +81,9 @@ func (s *Store) Find(ctx context.Context, q deliverylog.Query) (entries []delive
 	if q.Decisions {
 		also("lookup = ?", decisionLookup)
 	}
+	if q.Skipped {
+		also("lookup = ?", skippedLookup)
+	}
 	if q.LateReplays {
 		also("lookup = ?", lateReplayLookup)
 	}
@@ -102,7 +105,7 @@ func (s *Store) Find(ctx context.Context, q deliverylog.Query) (entries []delive
 	}
 	args = append(args, int64(q.Limit))
 	from, order := "@", "last_at DESC, first_at DESC, id"
-	if q.Decisions {
+	if q.Decisions || q.Skipped {
 		from += s.dialect.byLookup
 		order = "last_at DESC, id DESC" // the order of MySQL's index
 	} else if q.NoClaim {
@@ -181,7 +184,7 @@ func (s *Store) Forget(ctx context.Context, key lock.Key) error {
 	if err := s.forgetTagRows(ctx, key.Namespace, key.Digest); err != nil {
 		return s.wrapError("forget", err)
 	}
-	_, err := s.db.ExecContext(ctx, s.dialect.expand("DELETE FROM @ WHERE "+ofEvent+" AND scope = ? AND "+notDecision),
+	_, err := s.db.ExecContext(ctx, s.dialect.expand("DELETE FROM @ WHERE "+ofEvent+" AND scope = ? AND "+notAudited),
 		key.Namespace, prefixOf(key.Digest), key.Digest[:], key.Scope)
 	if err != nil {
 		return s.wrapError("forget", err)

@@ -84,7 +84,7 @@ func (s *Store) tagged(ctx context.Context, q *deliverylog.Query) (prefixes []in
 // search.
 func (s *Store) forgetTagRows(ctx context.Context, namespace string, digest lock.Digest) error {
 	prefix := prefixOf(digest)
-	hours, err := s.integers(ctx, "SELECT first_at FROM @ WHERE "+ofEvent+" AND "+notDecision, namespace, prefix, digest[:])
+	hours, err := s.integers(ctx, "SELECT first_at FROM @ WHERE "+ofEvent+" AND "+notAudited, namespace, prefix, digest[:])
 	if err != nil || len(hours) == 0 {
 		return err
 	}

@@ -18,6 +18,7 @@ const (
 	decisionLookup   int64 = -1
 	lateReplayLookup int64 = -2
 	noClaimLookup    int64 = -3
+	skippedLookup    int64 = -4
 )
 
 // A row is an entry with its encoded details, and the value of its lookup column.
@@ -31,6 +32,8 @@ func lookupOf(e *deliverylog.Entry) sql.NullInt64 {
 	switch {
 	case e.Kind == deliverylog.KindDecision:
 		return sql.NullInt64{Int64: decisionLookup, Valid: true}
+	case e.Kind == deliverylog.KindSkipped:
+		return sql.NullInt64{Int64: skippedLookup, Valid: true}
 	case e.Late && e.Result == string(outcome.Replay):
 		return sql.NullInt64{Int64: lateReplayLookup, Valid: true}
 	case e.NoClaim:

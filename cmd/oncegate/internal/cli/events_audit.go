@@ -42,7 +42,12 @@ RESULT is how a retry ended:
 A retry of several events also has one entry with the action bulk-retry. Its totals are
 in --json and --csv, and follow the table if events were left. Its RESULT is started,
 finished, or why it stopped: interrupted, shutdown or, after ten failures in a row,
-app_failed, store_failed or blocked.
+app_failed, store_failed or blocked. In the totals, unsent counts the events whose
+request could not be sent, and not_sent those that wait for a delivery.
+
+If that retry leaves an event alone, the event has an entry with the action skipped,
+which is no decision. Its RESULT is changed, already_done, unconfirmed or rejected.
+The events that were left when the retry stopped are only counted.
 
 With Redis, each replica has its own audit log, so repeat the command with --admin
 for every replica.`,
@@ -133,7 +138,7 @@ func (p *program) printDecisions(pages iter.Seq2[[]admin.LogEntry, error]) error
 		}
 		for _, e := range page {
 			key := e.Key
-			if key == "" && e.Digest != (lock.Digest{}) && !e.Unreadable {
+			if key == "" && e.Digest != (lock.Digest{}) && !e.Unreadable && e.Action != admin.Skipped {
 				key = "(forgotten)"
 			}
 			if e.Totals != nil {
