@@ -153,6 +153,8 @@ func (e *Event) countRuns(runs []run, complete bool) {
 	if complete && !guessed && effects == 0 && lacksOnlyLast(*e.claim, runs) {
 		e.MayHaveEffectTwice = false
 	}
+	lastIsLogged := slices.ContainsFunc(runs, func(r run) bool { return r.claimed() && r.Attempt == e.Attempt })
+	e.Interrupted = e.Cause == lock.CauseExpired && e.MayHaveEffect && e.Status != StatusRunning && !lastIsLogged
 	if len(runs) > 0 {
 		e.LastRun = runs[len(runs)-1].result
 	}

@@ -92,3 +92,17 @@ func TestTimelineShowsAddressesOnlyIfTheyDiffer(t *testing.T) {
 	}
 	f.shows(f.eventPath("evt_1"), "at a.example (URL 1f)", "at b.example (URL 9c)")
 }
+
+func TestInterruptedAttemptIsAPossibleRun(t *testing.T) {
+	f := newFixture(t)
+	f.put("evt_1", lock.Record{State: lock.StateUnknown, Cause: lock.CauseExpired, Attempt: 1})
+	page := f.eventPath("evt_1")
+	f.shows(page, "<b>The app may have run this event in attempt 1, which was interrupted.</b>")
+
+	// The attempt has ended after all, and was logged.
+	f.log("evt_1", deliverylog.Entry{Result: "failed", Details: deliverylog.Details{Attempt: 1, Run: outcome.RunNoEffect}})
+	f.shows(page, "<b>The app ran this event once.</b>")
+
+	f.put("evt_1", lock.Record{State: lock.StateUnknown, Cause: lock.CauseExpired, Attempt: 2})
+	f.shows(page, "recorded 1 run of this event. The app may also have run it in attempt 2, which was interrupted.")
+}

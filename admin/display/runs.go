@@ -14,6 +14,11 @@ import (
 func Runs(e *admin.Event) string {
 	var text string
 	switch {
+	case e.Interrupted && e.Runs == 0:
+		text = fmt.Sprintf("The app may have run this event in attempt %d, which was interrupted.", e.Attempt)
+	case e.Interrupted:
+		text = fmt.Sprintf("oncegate recorded %s of this event. The app may also have run it in attempt %d, which was interrupted.",
+			Count(e.Runs, "run", "runs"), e.Attempt)
 	case e.RunsAtLeast && e.Runs == 0:
 		text = "oncegate recorded no run of this event."
 	case e.RunsAtLeast:
@@ -28,7 +33,7 @@ func Runs(e *admin.Event) string {
 	switch {
 	case e.MayHaveEffectTwice && e.Runs < 2 && e.Status == admin.StatusRunning:
 		return fmt.Sprintf("%s Attempt %d is running, and may repeat an earlier effect.", text, e.Attempt)
-	case e.MayHaveEffectTwice && e.Runs < 2:
+	case e.MayHaveEffectTwice && e.Runs < 2 && !e.Interrupted:
 		return text + " Another run may be unrecorded, so the event may have taken effect more than once."
 	case e.MayHaveEffectTwice:
 		return text + " It may have taken effect more than once."
