@@ -26,6 +26,9 @@ type Route struct {
 	Tags          []string             `json:"tags,omitempty"`     // the names of the tags that the route extracts
 }
 
+// CanDrain reports whether the scope's inbox can be drained without losing events.
+func (svc *Service) CanDrain(scope string) bool { return !svc.drainLoses(scope) }
+
 // Settings returns the current configuration. It never returns nil.
 func (svc *Service) Settings() *config.Config {
 	if svc.Config == nil {

@@ -163,6 +163,24 @@ func TestSecondTapOnAControlShowsItsResult(t *testing.T) {
 	}
 }
 
+func TestPauseWithABlankReasonLeadsBack(t *testing.T) {
+	f := newFixture(t)
+	form := url.Values{"name": {"stripe"}, "action": {"pause"}, "reason": {" "}, "back": {"/inbox"}}
+	result := f.post(admin.NewSession(operator, "", time.Hour), "/control", form)
+	f.shows(result, "must not be blank", `href="/inbox">Go back`)
+}
+
+func TestDrainIsOfferedOnlyIfItLosesNoEvents(t *testing.T) {
+	f := newFixture(t)
+	route := f.service.Config().Routes[0]
+	route.Handling = config.HandleInbox
+	route.NeverRetries = true
+	f.shows("/inbox", "Pause stripe", "Drain stripe")
+	route.Ordering = &config.Ordering{}
+	f.shows("/inbox", "Pause stripe")
+	f.omits("/inbox", "Drain stripe")
+}
+
 func TestSearchIgnoresTheCaseOfATag(t *testing.T) {
 	f := newFixture(t)
 	f.scopes[0].Tags = []string{"order"}

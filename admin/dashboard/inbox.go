@@ -19,8 +19,8 @@ type controls struct {
 	Of                       *view
 }
 
-func inboxControls(of *view, in *admin.Inbox) controls {
-	return controls{in.Routes[0], "/inbox", in.Paused != nil, in.Draining != nil, true, in.Switches, of}
+func inboxControls(of *view, in inboxCard) controls {
+	return controls{in.Routes[0], "/inbox", in.Paused != nil, in.Draining != nil, in.Drains, in.Switches, of}
 }
 
 func queueControls(of *view, q *admin.QueueStatus) controls {
@@ -31,6 +31,7 @@ func queueControls(of *view, q *admin.QueueStatus) controls {
 type inboxCard struct {
 	*admin.Inbox
 	Problems []health.Problem
+	Drains   bool
 }
 
 func (h *handler) inbox(ctx context.Context, _ *visit) (*view, error) {
@@ -42,7 +43,7 @@ func (h *handler) inbox(ctx context.Context, _ *visit) (*view, error) {
 	cards := make([]inboxCard, len(facts.Inboxes))
 	for i := range cards {
 		in := &facts.Inboxes[i]
-		cards[i] = inboxCard{in, slices.Concat(health.ExplainInbox(in), obstacles(report, in))}
+		cards[i] = inboxCard{in, slices.Concat(health.ExplainInbox(in), obstacles(report, in)), h.Service.CanDrain(in.Scope)}
 	}
 	return &view{Template: "inbox", Title: "Inbox", Live: true, Data: cards}, nil
 }
@@ -105,7 +106,9 @@ func (h *handler) control(ctx context.Context, v *visit) (*view, error) {
 			Name, Back string
 		}{changed, form.Get("name"), localPath(form.Get("back"))}}, nil
 	case err != nil:
-		return nil, err
+		failed := h.actionFailed("The action failed", err)
+		failed.Back = localPath(form.Get("back"))
+		return failed, nil
 	}
 	return v.redirect(localPath(form.Get("back")))
 }
