@@ -53,6 +53,13 @@ func (p *Plan) nextSecrets(ctx context.Context, accepted configfile.FollowedSecr
 		value, err := p.valueToFollow(name, accepted)
 		errs = append(errs, err)
 		others := p.otherSecrets(name, accepted, overrides)
+		if value == "" && err == nil && p.appEnv[variableIn(name)] == "" {
+			// The variable may have moved to .env.production, and then the cache has the app's secret.
+			cache, _ := readCache()
+			if i := slices.IndexFunc(others, func(secret string) bool { return containsPHPString(cache, secret) }); i >= 0 {
+				value = others[i]
+			}
+		}
 		isSettled := slices.Equal(accepted[name], []string{value}) && len(others) == 0
 		if value == "" || isSettled {
 			continue

@@ -524,6 +524,29 @@ func TestSecretOfTheEnvironmentsFileIsAcceptedWhileItIsCached(t *testing.T) {
 	f.wantAccepted(t, firstSecret)
 }
 
+func TestSecretThatMovesToTheEnvironmentsFileIsFollowed(t *testing.T) {
+	for name, env := range map[string]string{"missing": "APP_NAME=shop\n", "empty": stripeEnv("")} {
+		t.Run(name, func(t *testing.T) {
+			f := newFollowFixture(t, stripeEnv(firstSecret))
+			f.write(t, "current/.env.production", stripeEnv(secondSecret))
+			must(t, f.follow(t, env))
+			f.wantAccepted(t, firstSecret)
+
+			f.cache(t, secondSecret)
+			must(t, f.followOnce(t))
+			f.wantAccepted(t, secondSecret)
+
+			// A deploy clears the cache, and then rolls back.
+			must(t, os.Remove(f.dir+"/"+cacheFile))
+			must(t, f.followOnce(t))
+			f.wantAccepted(t, secondSecret)
+			f.cache(t, firstSecret)
+			must(t, f.followOnce(t))
+			f.wantAccepted(t, firstSecret)
+		})
+	}
+}
+
 func TestOutdatedEnvironmentsFileDoesNotStopARotation(t *testing.T) {
 	f := newFollowFixture(t, stripeEnv(firstSecret))
 	f.write(t, "current/.env.production", stripeEnv(firstSecret))
