@@ -73,6 +73,21 @@ return [
         };
         $entries->firstOrCreate(['name' => $order], ['event' => $event->id]);
     },
+    // Cashier's page and its webhook both save a subscription in this way.
+    'open an account unless it exists' => function (Event $event) {
+        if (DB::table('accounts')->where('id', $event->object)->doesntExist()) {
+            DB::table('accounts')->insert(['id' => $event->object]);
+        }
+    },
+    'credit and clear the cache' => function (Event $event, string $method) use ($credit) {
+        $credit($event, 'a');
+        Cache::store('database')->$method($event->object);
+    },
+    'show the cached balance' => function (Event $event) {
+        $balance = fn () => DB::table('accounts')->where('id', "$event->object/a")->value('balance');
+
+        return response((string) Cache::store('database')->remember($event->object, 600, $balance));
+    },
     'write at shutdown' => function (Event $event, int $status) {
         register_shutdown_function(function () use ($event) {
             $event->write('late');
