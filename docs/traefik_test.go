@@ -9,9 +9,10 @@ import (
 // Traefik matches a path in which %2F is still encoded, but Django and Laravel decode it before they
 // choose a handler.
 func TestTraefikRulesMatchEncodedSlashes(t *testing.T) {
-	rules := regexp.MustCompile("PathRegexp\\(`(.+?)`\\)").FindAllStringSubmatch(readFile(t, "guides/compose.md"), -1)
-	if len(rules) == 0 {
-		t.Fatal("the guide has no rule for Traefik")
+	text := readFile(t, "guides/compose.md") + readFile(t, "../deploy/compose/traefik.yaml")
+	rules := regexp.MustCompile("PathRegexp\\(`(.+?)`\\)").FindAllStringSubmatch(text, -1)
+	if len(rules) != 3 {
+		t.Fatalf("found %d rules for Traefik, want two in labels and one in a file", len(rules))
 	}
 	for _, rule := range rules {
 		pattern := regexp.MustCompile(strings.ReplaceAll(rule[1], "$$", "$")) // Compose's escape

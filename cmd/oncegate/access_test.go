@@ -79,6 +79,9 @@ func restrictedSites() map[string]recipe {
 	sites["Caddy, password"] = caddyByHand(caddySite{rules: "route /admin* {\nbasicauth {\n}\n}"})
 	sites["other frameworks in Caddy, address"] = otherFrameworksInCaddy(stranger + "respond @stranger 403\n%s")
 	sites["other frameworks in Caddy, matcher"] = otherFrameworksInCaddy("@public not path /admin*\nhandle @public {\n%s\n}\nrespond 403")
+	if *wholeSweep {
+		sites["Traefik"] = traefikWithRestrictedPath
+	}
 	return sites
 }
 

@@ -211,7 +211,7 @@ type cdnSite struct {
 	upstream string
 	webhook  string // the path and query of the route
 	prefix   string // if set, the route has this path_prefix instead
-	rules    string // the configuration of the web server that started last, unless that is Caddy
+	rules    string // the configuration of the web server that started last, unless that is Caddy or Traefik
 }
 
 func (app *viewApp) newSite(t *testing.T) *cdnSite {

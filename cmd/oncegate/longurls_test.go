@@ -118,7 +118,7 @@ const stepCounter = `(*LIMIT_MATCH=200000)(*LIMIT_RECURSION=100)(*NO_AUTO_POSSES
 // few steps for each of the request lines. It uses nginx, which responds with 500 at a limit.
 func checkSteps(s *cdnSite, lines []string) {
 	if s.rules == "" {
-		return // Caddy's expressions are RE2, which takes linear time
+		return // Caddy's and Traefik's expressions are RE2, which takes linear time
 	}
 	var expressions []string
 	for _, directive := range expressionDirectives {

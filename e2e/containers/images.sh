@@ -54,7 +54,7 @@ import_node() {
 # import_proxies makes an image with Traefik and Caddy.
 import_proxies() {
 	local root=$work/proxies
-	install -D -t "$root/bin" "$packages/conda/bin/traefik" /usr/bin/caddy
+	install -D -t "$root/bin" "$packages"/conda/bin/{traefik,caddy}
 	copy_libraries "$root" "$root"/bin/*
 	tar -C "$root" -c . | docker import --change 'ENV PATH=/bin HOME=/' - localhost/proxies
 }

@@ -34,17 +34,29 @@ func (s *site) wantAlarm(t *testing.T, service, program string) {
 	s.waitForGate(t)
 }
 
+// A recovery has a guide's commands for one store.
+type recovery struct {
+	backup, restore string
+	stateDir        string // as "docker compose cp" names it
+}
+
 // wantRestore follows a guide's recipes for backing up and restoring, with "down -v" between them.
 // oncegate is the start of a command. The event done has run, and pending waits in a paused inbox.
-func (s *site) wantRestore(t *testing.T, guide, oncegate string, done, pending harness.Event) {
+func (s *site) wantRestore(t *testing.T, r recovery, oncegate string, done, pending harness.Event) {
 	t.Helper()
-	recipes := readSection(t, guide, "Back up and restore")["sh"]
-	s.run(t, "umask 022\n"+recipes[0])
+	keyCommands := strings.ReplaceAll(readSection(t, "compose.md", "Back up and restore")["sh"][2], "oncegate:/var/lib/oncegate/", r.stateDir)
+	service, _, _ := strings.Cut(r.stateDir, ":")
+	saveKey, restoreKey, _ := strings.Cut(strings.Replace(keyCommands, "restart oncegate", "restart "+service, 1), "\n")
+	// This prints the key's mode, owner and content.
+	describeKey := "docker compose cp " + r.stateDir + "credentials.key - >key.tar; tar -tvf key.tar --numeric-owner | cut -d' ' -f1,2; tar -xOf key.tar"
+	key := s.run(t, describeKey)
+
+	s.run(t, "umask 022\n"+r.backup+saveKey)
 	s.run(t, "docker compose down --volumes")
-	if out, err := s.try(recipes[0]); err == nil {
+	if out, err := s.try(r.backup); err == nil {
 		t.Errorf("a backup of a stopped project succeeded:\n%s", out)
 	}
-	backups, err := filepath.Glob(s.dir + "/oncegate-*.backup")
+	backups, err := filepath.Glob(s.dir + "/*-*.backup")
 	must(t, err)
 	if len(backups) != 1 {
 		t.Fatalf("got the backups %q, want only the first", backups)
@@ -58,12 +70,18 @@ func (s *site) wantRestore(t *testing.T, guide, oncegate string, done, pending h
 
 	// The second restore replaces a running store.
 	for range 2 {
-		s.run(t, recipes[1])
+		s.run(t, r.restore)
 		s.waitForGate(t)
 		s.wantReplay(t, done)
 		wantTexts(t, s.run(t, oncegate+"events list --status held --cause restored"), pending.ID)
 		s.wantEachOnce(t, []string{done.ID})
 		s.wantPayments(t, pending, 0)
+	}
+
+	s.run(t, restoreKey)
+	s.waitForGate(t)
+	if got := s.run(t, describeKey); got != key {
+		t.Errorf("got the restored key %q, want %q", got, key)
 	}
 }
 

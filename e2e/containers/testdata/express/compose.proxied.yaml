@@ -11,6 +11,8 @@ services:
     - traefik.enable=true
     - traefik.docker.network=${PROXY_NETWORK}
     - traefik.http.routers.${COMPOSE_PROJECT_NAME}.rule=Host(`${SITE_HOST}`)
+    - traefik.http.routers.${COMPOSE_PROJECT_NAME}.middlewares=${COMPOSE_PROJECT_NAME}-compress
+    - traefik.http.middlewares.${COMPOSE_PROJECT_NAME}-compress.compress=true
     - traefik.http.services.${COMPOSE_PROJECT_NAME}.loadbalancer.server.port=8000
 networks:
   proxy: {external: true, name: "${PROXY_NETWORK}"}
