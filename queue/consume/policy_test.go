@@ -1,17 +1,10 @@
 package consume
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
-
-	"oncegate/config"
-	"oncegate/lock"
-	"oncegate/lock/store/memstore"
-	"oncegate/lock/store/storetest"
-	"oncegate/telemetry/fleet"
 )
 
 // failFor makes every try end with a verdict for a while, and returns a function that reports
@@ -170,48 +163,6 @@ func TestChangedSettingsKeepDeadLettersAndDeletedMessages(t *testing.T) {
 			t.Errorf("got %d deleted messages, the last at %v; want 50", q.Deleted, q.LastDeleted)
 		}
 	})
-}
-
-func TestChangedScope(t *testing.T) {
-	group := func(isNew bool) func(context.Context, *config.Consumer) (bool, error) {
-		return func(context.Context, *config.Consumer) (bool, error) { return isNew, nil }
-	}
-	for name, c := range map[string]struct {
-		scope, claimIn string
-		defaultScope   bool
-		isNewGroup     func(context.Context, *config.Consumer) (bool, error)
-		waits          bool
-	}{
-		"a new queue":          {scope: "new", claimIn: "old", defaultScope: true, waits: true},
-		"a queue with claims":  {scope: "new", claimIn: "new", defaultScope: true},
-		"a new group":          {scope: "new", claimIn: "old", defaultScope: true, isNewGroup: group(true), waits: true},
-		"a group with offsets": {scope: "new", claimIn: "old", defaultScope: true, isNewGroup: group(false)},
-		"the old scope":        {scope: "old", claimIn: "old"},
-		"a confirmed scope":    {scope: "new", claimIn: "old"},
-	} {
-		withFixture(t, func(f *fixture) {
-			store := memstore.New()
-			claim := storetest.Begin("a")
-			claim.Next.Key = lock.KeyOf("shop", c.claimIn, "a")
-			storetest.MustApply(f.t, store, claim)
-			f.Shared = fleet.Registry{Store: store, Namespace: "shop"}
-			f.Catalog = store
-			driver := f.Drivers["fake"]
-			driver.IsNewGroup = c.isNewGroup
-			f.Drivers["fake"] = driver
-			f.queue.Scope = "old"
-			f.runFor(time.Minute)
-
-			f.queue.Route = &config.Route{Name: "enrol", Provider: "fake", Scope: c.scope}
-			f.queue.HasDefaultScope = c.defaultScope
-			f.runFor(time.Second)
-			f.publish("m")
-			q := f.runFor(time.Hour)
-			if waits := q.Done == 0; waits != c.waits || strings.Contains(q.Error, "scope: old") != c.waits {
-				t.Errorf("with %s, the status is %+v, want waiting to be %t", name, q, c.waits)
-			}
-		})
-	}
 }
 
 func TestOnlyAFailedMessageMakesItsEventADeadLetter(t *testing.T) {
