@@ -149,6 +149,17 @@ func TestQueueHealthFollowsItsMessages(t *testing.T) {
 	}
 }
 
+func TestSlowMessageWithoutAppLimitWarnsBeforeItFails(t *testing.T) {
+	q := config.Queue{Route: &config.Route{Provenance: config.Provenance{FromBroker: true}}}
+	q.AppLimit = 2 * time.Minute
+	for minutes, want := range map[float64]struct{ problems, failures int }{4: {0, 0}, 6: {1, 0}, 24: {1, 0}, 26: {1, 1}} {
+		report := queueReport(q, fleet.Queue{InFlight: 1, Oldest: 60 * minutes})
+		if got := report.Route("orders").Problems; len(got) != want.problems || len(report.Failures()) != want.failures {
+			t.Errorf("after %v minutes, the problems are %+v, want %+v", minutes, got, want)
+		}
+	}
+}
+
 func TestDeletedAndSkippedRecordsAreBothNamedOnce(t *testing.T) {
 	skipped := fleet.Queue{Gaps: []string{"offsets 0 to 19 of partition 2"}, LastGap: time.Now()}
 	got := queueReport(config.Queue{}, skipped, skipped, fleet.Queue{Deleted: 50, LastDeleted: time.Now()}).Failures()

@@ -69,6 +69,7 @@ type queueSpec struct {
 	Concurrency *int `yaml:"concurrency" range:"1 1024"`
 	// The number of failed attempts after which a message becomes a dead letter. Failures do
 	// not count while the app is down, so a message can have more attempts than this.
+	// Without `app_limit`, a message whose attempts take more than two minutes can have fewer.
 	// An SQS redrive policy takes precedence.
 	//
 	// Default: `10`

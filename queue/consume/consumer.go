@@ -102,6 +102,10 @@ func (c *consumer) session(ctx context.Context) error {
 		work.Go(func() { end(c.receive(ctx, source, &work, idle)) })
 	}
 	c.watchBacklog(ctx, source)
+	if cause := context.Cause(ctx); !errors.Is(cause, context.Canceled) {
+		c.connected.Store(false) // a slow handler can delay the next session
+		c.report(cause)
+	}
 	work.Wait()
 
 	c.connected.Store(false)

@@ -1,6 +1,7 @@
 package consume_test
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -129,8 +130,8 @@ func TestSlowHandlerTimesOutAtAppLimitOnlyIfThatIsSet(t *testing.T) {
 		takes               time.Duration
 		want                consume.Verdict
 	}{
-		{"slow", "", "", 29 * time.Minute, consume.Done},
-		{"hanging", "", "", time.Hour, consume.Failed},
+		{"slow", "", "", 24 * time.Minute, consume.Done},
+		{"hanging", "", "", 26 * time.Minute, consume.Failed},
 		{"the queue's limit", "", ", app_limit: 2m", 3 * time.Minute, consume.Failed},
 		{"the top level's limit", "app_limit: 2m", "", 3 * time.Minute, consume.Failed},
 	} {
@@ -145,6 +146,63 @@ func TestSlowHandlerTimesOutAtAppLimitOnlyIfThatIsSet(t *testing.T) {
 			f.expect(`{"id":"a"}`, tt.want)
 		})
 	}
+}
+
+func TestRetryWaitsAfterSlowHandlerIsCutOff(t *testing.T) {
+	for _, tt := range []struct{ cutAfter, wait time.Duration }{
+		{time.Minute, time.Minute},
+		{3 * time.Minute, 2 * time.Minute},
+		{24 * time.Minute, time.Minute},
+	} {
+		for name, cut := range map[string]func(*fixture, http.ResponseWriter){
+			"by its web server": func(_ *fixture, w http.ResponseWriter) { w.WriteHeader(http.StatusGatewayTimeout) },
+			"by a shutdown": func(f *fixture, _ http.ResponseWriter) {
+				drained, end := context.WithCancel(context.Background())
+				end()
+				go f.Gate.Close(drained)
+				time.Sleep(time.Second)
+			},
+		} {
+			enginetest.Run(t, fmt.Sprint(name, " after ", tt.cutAfter), func(t *testing.T) {
+				store := statetest.NewStore(t)
+				f, other := newFixture(t, store, enrolQueue(jsonID)), newFixture(t, store, enrolQueue(jsonID))
+				f.App.Handle(func(w http.ResponseWriter, _ *http.Request) {
+					time.Sleep(tt.cutAfter)
+					cut(f, w)
+				})
+				f.expect(`{"id":"a"}`, consume.Failed)
+				time.Sleep(tt.wait - 5*time.Second)
+				other.expect(`{"id":"a"}`, consume.Busy)
+				time.Sleep(10 * time.Second)
+				other.expect(`{"id":"a"}`, consume.Done)
+			})
+		}
+	}
+}
+
+func TestSlowHandlerRunsOnceThroughARebalance(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := statetest.NewStore(t)
+		f, other := newFixture(t, store, enrolQueue(jsonID)), newFixture(t, store, enrolQueue(jsonID))
+		release := f.App.Block()
+		owned, disown := context.WithCancel(t.Context())
+		result := make(chan consume.Result)
+		go func() { result <- f.handler.Consume(owned, messageOf(`{"id":"a"}`)) }()
+		time.Sleep(time.Second)
+		disown()
+		for range 20 {
+			time.Sleep(time.Minute)
+			other.expect(`{"id":"a"}`, consume.Busy)
+		}
+		if got := f.OnlyClaim().MayRunFor; got < time.Minute {
+			t.Errorf("after a crash, the retry would wait for %v, want most of app_limit", got)
+		}
+		release()
+		if got := <-result; got.Verdict != consume.Done {
+			t.Errorf("the slow attempt ended as %+v, want Done", got)
+		}
+		other.expect(`{"id":"a"}`, consume.Duplicate)
+	})
 }
 
 func TestMessageWithoutTriesIsParkedAsDeadLetter(t *testing.T) {

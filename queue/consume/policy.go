@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"oncegate/internal/sleep"
 )
@@ -39,7 +40,7 @@ func (t *task) fail(ctx context.Context, r tryResult) bool {
 		return false
 	}
 	redriver, redrives := t.message.Receipt.(Redriver)
-	last := t.counted >= t.queue.Tries
+	last := t.counted >= t.queue.Tries || t.runsOutOfTime(r.took)
 	if redrives {
 		last = redriver.IsLast()
 	}
@@ -55,6 +56,18 @@ func (t *task) fail(ctx context.Context, r tryResult) bool {
 		t.giveUp(ctx, r.Result)
 	}
 	return last
+}
+
+// runsOutOfTime counts the duration of a failed attempt, and reports whether the message has no
+// time for another that is as slow. Ten such tries would block its key for hours. RabbitMQ would take
+// the message back before the last one, and it would never become a dead letter.
+func (t *task) runsOutOfTime(took time.Duration) bool {
+	q := t.latest.Load()
+	if !q.WaitsBeyondAppLimit() || took <= q.AppLimit {
+		return false
+	}
+	t.slow += took + q.AppLimit
+	return t.slow+took > max(q.UpstreamTimeout(), time.Duration(q.Tries)*q.AppLimit)
 }
 
 // An outage records that the app was down when a message failed.

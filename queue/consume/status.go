@@ -102,12 +102,13 @@ func (c *consumer) report(err error) {
 func (c *consumer) status() fleet.Queue {
 	inFlight, oldest := c.window.inFlight()
 	oldest = max(oldest, time.Duration(c.stuck.Load()))
+	idle := max(0, time.Since(c.progressed.time())-c.window.longestTry()) // a slow handler is not idle
 	q := fleet.Queue{
 		Name: c.queue.Name, Source: c.queue.Provider, Scope: c.queue.Scope, State: fleet.QueueConsuming,
 		Lag: c.lag.Load(), InFlight: int64(inFlight) + c.prefetched.Load(), Oldest: oldest.Seconds(),
 		Done: c.done.Load(), Duplicates: c.duplicates.Load(), Parked: c.parked.Load(), Dead: c.dead.Load(),
 		Skipped: c.skipped.Load(), Redeliveries: c.redeliveries.Load(),
-		Idle: time.Since(c.progressed.time()).Seconds(), DeadInARow: c.deadInARow.Load(), LastDead: c.lastDead.time(),
+		Idle: idle.Seconds(), DeadInARow: c.deadInARow.Load(), LastDead: c.lastDead.time(),
 		Deleted: c.deleted.Load(), LastDeleted: c.lastDeleted.time(), Gaps: c.recentGaps(), LastGap: c.lastGap.time(),
 	}
 	switch paused, open := c.breaker.state(); {

@@ -32,6 +32,8 @@ type task struct {
 	failures int // attempts that failed
 	counted  int // failures that count towards the queue's tries
 	polls    int // other tries since the last failure
+	// slow is the time of the counted failures that outlasted app_limit, and of the waits after them.
+	slow time.Duration
 
 	outage outage // of the app, at the last failure
 }
@@ -99,6 +101,7 @@ type tryResult struct {
 	Result
 	failed  bool // an attempt was made and did not succeed
 	appDown bool // an outage of the app explains that failure, so it does not count
+	took    time.Duration
 }
 
 // try waits for a place and for the circuit breaker, then passes the message to the handler. ok is
@@ -112,7 +115,11 @@ func (t *task) try(ctx context.Context) (r tryResult, ok bool) {
 		return r, false
 	}
 	t.noteRecovery(ctx)
+	began := time.Now()
+	t.entry.trying.Store(&began)
 	r.Result = t.handler.Consume(ctx, t.request)
+	t.entry.trying.Store(nil)
+	r.took = time.Since(began)
 	r.failed = r.Verdict == Failed || r.Verdict == Unknown
 	if r.failed {
 		r.appDown = t.appIsDown(ctx, r.Result)

@@ -4,6 +4,7 @@ import (
 	"container/list"
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -36,6 +37,7 @@ type windowEntry struct {
 	object   string
 	size     int
 	received time.Time
+	trying   atomic.Pointer[time.Time] // when the current try began, or nil
 	// ready is closed when the previous message for the same object leaves the window. It is
 	// nil if there was no such message.
 	ready chan struct{}
@@ -119,6 +121,18 @@ func (w *window) inFlight() (n int, oldest time.Duration) {
 		oldest = time.Since(first.Value.(*windowEntry).received)
 	}
 	return w.entries.Len(), oldest
+}
+
+// longestTry returns how long the oldest running try has lasted, or 0.
+func (w *window) longestTry() (longest time.Duration) {
+	w.Lock()
+	defer w.Unlock()
+	for e := w.entries.Front(); e != nil; e = e.Next() {
+		if began := e.Value.(*windowEntry).trying.Load(); began != nil {
+			longest = max(longest, time.Since(*began))
+		}
+	}
+	return longest
 }
 
 // A monitor is a mutex with a condition variable whose waits can end early.
