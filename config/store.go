@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net/url"
 	"slices"
+	"strings"
 )
 
 // A Store configures the database that stores claims.
@@ -41,6 +42,13 @@ func (s Store) LogValue() slog.Value { return slog.StringValue(s.String()) }
 
 // IsFile reports whether the store is a SQLite file on this host, and not a server.
 func (s Store) IsFile() bool { return s.Kind == "sqlite" }
+
+// Accepting returns the setting that accepts further risks besides the current ones, for use in advice.
+func (s Store) Accepting(risks ...string) string {
+	all := slices.Concat(s.AcceptRisks, risks)
+	slices.Sort(all)
+	return "`store.accept_risks: [" + strings.Join(slices.Compact(all), ", ") + "]`"
+}
 
 func (s Store) equal(other Store) bool {
 	weak := slices.Equal(s.AcceptRisks, other.AcceptRisks)

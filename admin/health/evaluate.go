@@ -135,13 +135,19 @@ func failuresFirst(problems []Problem) []Problem {
 
 // ephemeral returns a failure if a running replica keeps its claims on a disk that a deploy erases.
 func (f *Facts) ephemeral() []Problem {
+	harm, risks := "events can run twice", []string{"ephemeral"}
+	hasInbox := func(r *config.Route) bool { return r.Handling == config.HandleInbox }
+	if len(f.Config.Queues) > 0 || slices.ContainsFunc(f.Config.Routes, hasInbox) {
+		harm += ", and acknowledged events in the inbox can be lost"
+		risks = append(risks, "acknowledged")
+	}
 	for _, r := range f.running() {
 		if r.EphemeralStore != "" {
 			return []Problem{{
 				Kind:   KindEphemeral,
-				Reason: "Claims will not survive a deploy, so events can run twice: the SQLite file is on " + r.EphemeralStore + ".",
+				Reason: "Claims will not survive a deploy, so " + harm + ": the SQLite file is on " + r.EphemeralStore + ".",
 				NextStep: "Set `store` to the URL of your database, or put `state_dir` on a persistent volume. " +
-					"For a trial, add `ephemeral` to `store.accept_risks`.",
+					"For a trial, set " + f.Config.Store.Accepting(risks...) + ".",
 			}}
 		}
 	}

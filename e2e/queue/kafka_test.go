@@ -196,6 +196,23 @@ func TestKafkaKeepsRecordsLongerThanClaims(t *testing.T) {
 	f.wantEffects("a")
 }
 
+func TestQueueWaitsIfADeployErasesTheStore(t *testing.T) {
+	f, tp := kafkaFixture(t)
+	tp.publish(event("a"))
+	f.env = append(f.env, "DYNO=web.1", "ONCEGATE_STORE_ACCEPT_RISKS=retention")
+	f.add("enrol", tp, byID).consume()
+	f.awaitStatus("for a trial, set `store.accept_risks: [acknowledged, ephemeral, retention]`")
+	f.gate.Stop(t)
+	if got := tp.unfinished(); got != 1 {
+		t.Errorf("the broker has %d unfinished records, want 1", got)
+	}
+	f.wantEffects()
+
+	f.env = append(f.env, "ONCEGATE_STORE_ACCEPT_RISKS=acknowledged,ephemeral,retention")
+	f.consume()
+	f.awaitEffects(1)
+}
+
 func TestKafkaWithoutTopicIDs(t *testing.T) {
 	t.Parallel()
 	const warning = "no topic ID"

@@ -34,6 +34,7 @@ type consumer struct {
 	checkApp func(context.Context, *config.Queue) error
 	shared   fleet.Registry
 	catalog  lock.Catalog
+	unsafe   error
 	log      *slog.Logger
 
 	// endSession ends the current session. It is set before the session's goroutines start.
@@ -52,7 +53,7 @@ type consumer struct {
 
 func (cs *Consumers) newConsumer(q *config.Queue) *consumer {
 	c := &consumer{
-		queue: q, driver: cs.Drivers[q.Provider], checkApp: cs.CheckApp, shared: cs.Shared, catalog: cs.Catalog,
+		queue: q, driver: cs.Drivers[q.Provider], checkApp: cs.CheckApp, shared: cs.Shared, catalog: cs.Catalog, unsafe: cs.Unsafe,
 		log: cs.Log.With("queue", q.Name), places: make(chan struct{}, q.Concurrency),
 	}
 	c.losses = new(losses)
@@ -80,6 +81,9 @@ func (c *consumer) run(ctx context.Context) {
 
 // session consumes until ctx is done or the source fails, and returns the cause.
 func (c *consumer) session(ctx context.Context) error {
+	if c.unsafe != nil {
+		return c.unsafe
+	}
 	if err := c.check(ctx); err != nil {
 		return err
 	}

@@ -28,6 +28,8 @@ type Consumers struct {
 	Shared fleet.Registry
 	// Catalog lists the claims in Shared.Store. It is required if that is set.
 	Catalog lock.Catalog
+	// Unsafe, if not nil, is the reason why no queue may be consumed. Each reports it and waits.
+	Unsafe error
 
 	running sync.WaitGroup
 
