@@ -61,7 +61,10 @@ func check(ctx context.Context, c *config.Consumer) (warnings []string, err erro
 	if err != nil {
 		return nil, err
 	}
-	if _, err = conn.ready(ctx, r.Queue); err == nil && !r.Reject {
+	if _, err = conn.ready(ctx, r.Queue); err == nil && conn.isStream(ctx, r.Queue) {
+		err = errStream
+	}
+	if err == nil && !r.Reject {
 		if _, err := conn.ready(ctx, r.DeadLetter); err != nil {
 			warnings = append(warnings, fmt.Sprintf("dead-letter queue %s was not found; oncegate will create it when needed, or park dead letters in the inbox if it cannot", r.DeadLetter))
 		}
@@ -124,13 +127,7 @@ func (s *source) subscribe() (err error) {
 	if err := s.channel.Qos(s.prefetch, 0, false); err != nil {
 		return err
 	}
-	const tag = "oncegate"
-	// A stream would skip the messages from before each subscription. RabbitMQ does not tell the type of
-	// a queue, but only a stream refuses a consumer priority, and 0 is the default.
-	deliveries, err := s.channel.Consume(s.Queue, tag, false, false, false, false, amqp.Table{"x-priority": int32(0)})
-	if refused, ok := errors.AsType[*amqp.Error](err); ok && refused.Code == amqp.PreconditionFailed {
-		return fmt.Errorf("oncegate cannot consume a stream, so bind a quorum queue to its exchange instead: %w", err)
-	}
+	deliveries, err := subscribe(s.channel, s.Queue)
 	if err != nil {
 		return err
 	}
@@ -144,7 +141,7 @@ func (s *source) subscribe() (err error) {
 		case <-owned.Done():
 			// Unsubscribe. Otherwise each acknowledgement during the drain would fetch
 			// another message.
-			if err := s.channel.Cancel(tag, false); !errors.Is(err, amqp.ErrClosed) {
+			if err := s.channel.Cancel(consumerTag, false); !errors.Is(err, amqp.ErrClosed) {
 				s.report(err)
 			}
 		}

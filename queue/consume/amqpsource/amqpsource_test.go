@@ -7,7 +7,9 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"flag"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -19,10 +21,13 @@ import (
 	"oncegate/queue/consume"
 )
 
+var queueType = flag.String("queue-type", amqp.QueueTypeClassic, "the type of the queues: classic or quorum")
+
 // A fixture is one queue and a driver that is reused across sessions.
 type fixture struct {
 	t        *testing.T
 	server   *testenv.RabbitMQServer
+	version  string // the server's
 	channel  *amqp.Channel
 	driver   consume.Driver
 	settings config.Consumer
@@ -31,7 +36,7 @@ type fixture struct {
 func TestRabbitMQ(t *testing.T) {
 	server := testenv.RabbitMQ(t, "")
 	for name, test := range map[string]func(*fixture){
-		"long integer": func(f *fixture) { testUnreadable(f, amqp.Table{"long": int64(1 << 40)}) },
+		"long integer": testLongInteger,
 		"long array":   func(f *fixture) { testUnreadable(f, amqp.Table{"array": make([]any, 9000)}) },
 		"alarm":        testAlarm, "full frame": testFullFrame, "check": testCheck, "prefetch": testPrefetched,
 		"stream": testStreamIsRefused,
@@ -46,6 +51,7 @@ func TestRabbitMQ(t *testing.T) {
 			}})
 			f.must(err)
 			defer conn.Close()
+			f.version, _ = conn.Properties["version"].(string)
 			f.channel, err = conn.Channel()
 			f.must(err)
 			f.must(f.channel.Tx())
@@ -70,7 +76,7 @@ func (f *fixture) must(err error) {
 }
 
 func (f *fixture) declare(queue string) {
-	_, err := f.channel.QueueDeclare(queue, true, false, false, false, nil)
+	_, err := f.channel.QueueDeclare(queue, true, false, false, false, amqp.Table{amqp.QueueTypeArg: *queueType})
 	f.must(err)
 }
 
@@ -108,6 +114,21 @@ func (f *fixture) receive(source consume.Source) *consume.Message {
 	messages, err := source.Receive(f.t.Context(), 1)
 	f.must(err)
 	return messages[0]
+}
+
+// RabbitMQ 3 passes py-amqp's type on unchanged, and RabbitMQ 4 converts it.
+func testLongInteger(f *fixture) {
+	header := amqp.Table{"long": int64(1 << 40)}
+	if strings.HasPrefix(f.version, "3.") {
+		testUnreadable(f, header)
+		return
+	}
+	f.publish(header)
+	f.consume(func(source consume.Source) {
+		if got, want := f.receive(source).Headers, (consume.Header{Name: "long", Value: "1099511627776"}); !slices.Contains(got, want) {
+			f.t.Errorf("got the headers %v, want %v", got, want)
+		}
+	})
 }
 
 func testUnreadable(f *fixture, header amqp.Table) {
@@ -195,18 +216,27 @@ func testPrefetched(f *fixture) {
 }
 
 func testCheck(f *fixture) {
+	f.publish(nil)
 	for _, want := range []int{1, 0} {
 		if warnings, err := f.driver.Check(f.t.Context(), &f.settings); err != nil || len(warnings) != want {
 			f.t.Errorf("%q, %v; want %d warnings", warnings, err, want)
 		}
 		f.declare(f.settings.RabbitMQ.DeadLetter)
 	}
+	f.consume(func(source consume.Source) {
+		if m := f.receive(source); m.Deliveries != 1 {
+			f.t.Error("Check has used up a delivery of the message")
+		}
+	})
 }
 
 func testStreamIsRefused(f *fixture) {
 	f.settings.RabbitMQ.Queue += ".stream"
 	_, err := f.channel.QueueDeclare(f.settings.RabbitMQ.Queue, true, false, false, false, amqp.Table{"x-queue-type": "stream"})
 	f.must(err)
+	if _, err := f.driver.Check(f.t.Context(), &f.settings); !errors.Is(err, errStream) {
+		f.t.Errorf("Check = %v, want it to refuse the stream", err)
+	}
 	f.consume(func(source consume.Source) {
 		ctx, cancel := context.WithTimeout(f.t.Context(), testenv.WaitLimit)
 		defer cancel()

@@ -3,6 +3,7 @@ package amqpsource
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"time"
 
@@ -83,6 +84,36 @@ func (c *connection) ready(ctx context.Context, queue string) (n int64, err erro
 		return err
 	})
 	return n, err
+}
+
+const consumerTag = "oncegate"
+
+var errStream = errors.New("oncegate cannot consume a stream, so bind a quorum queue to its exchange instead")
+
+// subscribe starts consuming a queue. It returns errStream for a stream, which would skip the
+// messages from before each subscription. RabbitMQ does not tell the type of a queue, but only a
+// stream refuses a consumer priority, and 0 is the default.
+func subscribe(channel *amqp.Channel, queue string) (<-chan amqp.Delivery, error) {
+	deliveries, err := channel.Consume(queue, consumerTag, false, false, false, false, amqp.Table{"x-priority": int32(0)})
+	if refused, ok := errors.AsType[*amqp.Error](err); ok && refused.Code == amqp.PreconditionFailed {
+		return nil, fmt.Errorf("%w: %w", errStream, err)
+	}
+	return deliveries, err
+}
+
+// isStream reports whether a queue is known to be a stream. It takes no message from another
+// type of queue, because those refuse an offset.
+func (c *connection) isStream(ctx context.Context, queue string) bool {
+	return errors.Is(c.withChannel(ctx, func(channel *amqp.Channel) error {
+		err := channel.Qos(1, 0, false)
+		if err == nil {
+			_, err = channel.Consume(queue, "", false, false, false, false, amqp.Table{"x-stream-offset": "next"})
+		}
+		if err == nil {
+			_, err = subscribe(channel, queue)
+		}
+		return err
+	}), errStream)
 }
 
 // end closes the connection, forcibly if ctx ends first. It succeeds if the connection is
