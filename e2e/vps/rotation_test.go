@@ -37,6 +37,7 @@ type signer struct {
 	name      string
 	inbox     bool // whether its route has one
 	old, next string
+	inApp     string // the only secret that the app accepts
 	signsWith []string
 	events    []string // the IDs that it has sent during this rotation
 	failed    []string // those that it lists as failed
@@ -57,6 +58,12 @@ func tryRotation(t *testing.T, dist string) {
 		t.Fatal(err)
 	}
 	guide := guideSection(string(page), "rotate-a-signing-secret")
+	inboxSteps := numberedStep.FindAllString(guideSection(guide, "with-an-inbox"), -1)
+	if len(inboxSteps) != 3 || !strings.Contains(inboxSteps[1], "(#with-any-setup)") {
+		t.Fatalf("got the inbox's steps %q, want three, of which the second links to the general ones", inboxSteps)
+	}
+	generalSteps := numberedStep.FindAllString(guideSection(guide, "with-any-setup"), -1)
+	steps := slices.Concat(inboxSteps[:1], generalSteps, inboxSteps[2:], []string{guideSection(guide, "limits-of-a-rotation")})
 	rows := setupRow.FindAllStringSubmatch(guide, -1)
 	if len(rows) != 2 {
 		t.Fatalf("the guide's table has %d setups, want 2", len(rows))
@@ -64,11 +71,12 @@ func tryRotation(t *testing.T, dist string) {
 	withInit := rotationSetup{secretsFile: "/home/forge/shop/" + rows[0][1], apply: rows[0][2]}
 	edited := rotationSetup{secretsFile: rows[1][1], apply: rows[1][2], edited: true}
 
-	f := newRotationFixture(t, dist, numberedStep.FindAllString(guide, -1))
+	f := newRotationFixture(t, dist, steps)
 	t.Run("the app alone", func(t *testing.T) { f.rotate(t, rotationSetup{}) })
 
 	f.apply(t, initShop+" --route stripe=/stripe/webhook --route github=/github/webhook --notify "+channelURL)
 	t.Run("init, without a command", f.rotateWithoutCommand)
+	t.Run("init, keeping the old secret", func(t *testing.T) { f.keepOldSecret(t, guideSection(guide, "with-init")) })
 	t.Run("init, direct", func(t *testing.T) { f.rotate(t, withInit) })
 
 	// This gives Stripe's route an inbox. GitHub's can get one only by an edit.
@@ -87,6 +95,7 @@ func tryRotation(t *testing.T, dist string) {
 		f.failInTheInbox(t)
 		f.rotate(t, edited)
 	})
+	t.Run("leaked", func(t *testing.T) { f.replaceLeakedSecret(t, guideSection(guide, "if-the-secret-has-leaked"), edited) })
 }
 
 func newRotationFixture(t *testing.T, dist string, steps []string) *rotationFixture {
@@ -126,18 +135,14 @@ func (f *rotationFixture) rotate(t *testing.T, setup rotationSetup) {
 	}
 	for _, step := range f.steps {
 		for _, p := range f.providers() {
-			f.followText(t, p, step)
+			f.followText(t, p, step, setup)
 			f.followCode(t, p, step, setup)
 		}
 		if strings.Contains(step, "Then apply the change") && setup.apply != "" {
 			f.apply(t, setup.apply)
 		}
 		for _, p := range f.providers() {
-			got := f.sendNew(t, p)
-			mustFail := p == f.github && !p.inbox && strings.Contains(step, "the app rejects events")
-			if got.OK() == mustFail || (got.Result() == "accepted") != p.inbox {
-				t.Errorf("%s got %v, want success = %t and inbox = %t, after step %.40q", p.name, got, !mustFail, p.inbox, step)
-			}
+			f.sendDuring(t, p, step)
 		}
 	}
 	for _, p := range f.providers() {
@@ -151,15 +156,29 @@ func (f *rotationFixture) rotate(t *testing.T, setup rotationSetup) {
 	}
 }
 
-// followText does what a step asks of the app and the provider.
-func (f *rotationFixture) followText(t *testing.T, p *signer, step string) {
+// sendDuring sends an event, which may fail only where it would without oncegate.
+func (f *rotationFixture) sendDuring(t *testing.T, p *signer, step string) {
+	got := f.sendNew(t, p)
+	mustFail := !p.inbox && !slices.Contains(p.signsWith, p.inApp)
+	if got.OK() == mustFail || (got.Result() == "accepted") != p.inbox {
+		t.Errorf("%s got %v, want success = %t and inbox = %t, in step %.40q", p.name, got, !mustFail, p.inbox, step)
+	}
+}
+
+// followText does what a step asks without a code block.
+func (f *rotationFixture) followText(t *testing.T, p *signer, step string, setup rotationSetup) {
 	switch {
 	case strings.Contains(step, "At Stripe, roll the secret") && p == f.stripe:
 		p.signsWith = []string{p.next, p.old}
-	case strings.Contains(step, "Give the app the new secret"):
+	case strings.Contains(step, "Give the app the new secret. Then give it to the provider"):
 		f.giveToApp(t, p)
-	case strings.Contains(step, "Give the provider the new secret"):
+		f.sendDuring(t, p, step)
 		p.signsWith = []string{p.next}
+	case strings.Contains(step, "Remove the old secret") && setup.secretsFile != "":
+		f.Run(t, p.adapt("sed -i '/=whsec_old$/d' ")+setup.secretsFile)
+		if setup.edited {
+			f.Run(t, p.adapt(`sed -i 's|, "${STRIPE_WEBHOOK_SECRET_PREVIOUS}"||' /etc/oncegate/oncegate.yaml`))
+		}
 	case strings.Contains(step, "redeliver the events"):
 		f.redeliver(t, p)
 	}
@@ -173,6 +192,9 @@ func (f *rotationFixture) followCode(t *testing.T, p *signer, step string, setup
 		switch {
 		case language == "ini" && setup.secretsFile != "":
 			f.Run(t, fmt.Sprintf("sed -i '/^%s_/d' %s; echo '%s' >> %[2]s", strings.ToUpper(p.name), setup.secretsFile, code))
+			if setup.secretsFile == shopEnv {
+				p.inApp = p.next
+			}
 		case language == "yaml" && setup.edited:
 			f.Run(t, fmt.Sprintf("sed -i 's|secrets:.*%s_.*|%s|' /etc/oncegate/oncegate.yaml", strings.ToUpper(p.name), code))
 		case language == "sh" && p.inbox:
@@ -218,6 +240,49 @@ func (f *rotationFixture) rotateWithoutCommand(t *testing.T) {
 	f.wantBookedOnce(t, f.github)
 }
 
+// keepOldSecret keeps GitHub's old secret in the variable that the recipe names. oncegate must accept it
+// until it is removed, even after init has run again.
+func (f *rotationFixture) keepOldSecret(t *testing.T, recipe string) {
+	p := f.github
+	variable := regexp.MustCompile(`STRIPE_\w+`).FindString(recipe)
+	passes := func(secret string) bool { return f.sendSigned(t, p, f.event().ID, secret).Result() != "unverified" }
+	f.Run(t, p.adapt("echo "+variable+"=whsec_new >> ")+shopEnv)
+	f.replaceSecretAtOnce(t, p)
+	testenv.Eventually(t, "oncegate accepts the new secret", func() bool { return passes(p.next) })
+	if !passes(p.old) {
+		t.Error("the old secret is rejected, want it accepted")
+	}
+	f.apply(t, "oncegate init --apply")
+	if !passes(p.old) {
+		t.Error("after init, the old secret is rejected, want it accepted")
+	}
+	f.Run(t, p.adapt("sed -i '/^"+variable+"=/d' ")+shopEnv)
+	testenv.Eventually(t, "oncegate rejects the old secret", func() bool { return !passes(p.old) })
+}
+
+// replaceLeakedSecret follows the recipe while a genuine event and a forgery wait in Stripe's inbox.
+func (f *rotationFixture) replaceLeakedSecret(t *testing.T, recipe string, setup rotationSetup) {
+	p := f.stripe
+	f.Run(t, "oncegate inbox pause stripe --reason test")
+	f.sendNew(t, p)
+	forgery := f.event().ID
+	f.sendSigned(t, p, forgery, p.next)
+	f.replaceSecretAtOnce(t, p)
+	f.apply(t, p.adapt("sed -i 's/whsec_old/whsec_new/' ")+setup.secretsFile+"; "+setup.apply)
+	f.Run(t, "oncegate inbox resume stripe")
+
+	code := strings.NewReplacer("evt_1NxV", p.events[0], "evt_9XyZ", forgery).Replace(stepBlock.FindStringSubmatch(recipe)[2])
+	list, decisions, _ := strings.Cut(code, "\n")
+	for _, id := range []string{p.events[0], forgery} {
+		retryUntilSuccess(t, f.Machine, list+" | grep "+id)
+	}
+	f.Run(t, decisions)
+	f.wantBookedOnce(t, p)
+	if got := f.recorded(t, forgery); got != 0 {
+		t.Errorf("the forgery was booked %d times, want 0", got)
+	}
+}
+
 func (f *rotationFixture) replaceSecretAtOnce(t *testing.T, p *signer) {
 	p.chooseSecret()
 	p.signsWith = []string{p.next}
@@ -226,6 +291,7 @@ func (f *rotationFixture) replaceSecretAtOnce(t *testing.T, p *signer) {
 
 func (f *rotationFixture) giveToApp(t *testing.T, p *signer) {
 	f.Run(t, p.adapt("sed -i '/^STRIPE_WEBHOOK_SECRET=/d' "+shopEnv+"; echo STRIPE_WEBHOOK_SECRET=whsec_new >> "+shopEnv))
+	p.inApp = p.next
 }
 
 // wantBookedOnce checks the events that p has sent, and then forgets them.
