@@ -44,9 +44,10 @@ type recovery struct {
 // oncegate is the start of a command. The event done has run, and pending waits in a paused inbox.
 func (s *site) wantRestore(t *testing.T, r recovery, oncegate string, done, pending harness.Event) {
 	t.Helper()
-	keyCommands := strings.ReplaceAll(readSection(t, "compose.md", "Back up and restore")["sh"][2], "oncegate:/var/lib/oncegate/", r.stateDir)
 	service, _, _ := strings.Cut(r.stateDir, ":")
-	saveKey, restoreKey, _ := strings.Cut(strings.Replace(keyCommands, "restart oncegate", "restart "+service, 1), "\n")
+	rename := strings.NewReplacer("oncegate:/var/lib/oncegate/", r.stateDir, "restart oncegate", "restart "+service).Replace
+	recipes := readSection(t, "compose.md", "Back up and restore")["sh"]
+	saveKey, restoreKey := rename(recipes[2]), rename(recipes[3])
 	// This prints the key's mode, owner and content.
 	describeKey := "docker compose cp " + r.stateDir + "credentials.key - >key.tar; tar -tvf key.tar --numeric-owner | cut -d' ' -f1,2; tar -xOf key.tar"
 	key := s.run(t, describeKey)
