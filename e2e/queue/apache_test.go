@@ -2,7 +2,9 @@ package queue
 
 import (
 	"fmt"
+	"net/http"
 	"strings"
+	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -15,6 +17,8 @@ var kafkaTests = map[string]func(*consumeFixture, *apacheKafka){
 	"backlog of one key":    testBacklogOfOneKey,
 	"deleted unread":        testRecordsDeletedUnread,
 	"offset beyond the end": testOffsetBeyondTheEnd,
+	"offset with an epoch":  testOffsetWithAnEpochBeyondTheEnd,
+	"rewind":                testRewindWhileAnotherGroupReads,
 	"renamed group":         testRenamedGroup,
 	"order": func(f *consumeFixture, k *apacheKafka) {
 		testHeldMessageKeepsOrderAcrossRestart(f, k.newTopic(f.t, 1))
@@ -97,6 +101,49 @@ func testOffsetBeyondTheEnd(f *consumeFixture, k *apacheKafka) {
 	tp.produceTo(0, event("b"))
 	f.awaitEffects(2)
 	f.wantEffects("a", "b")
+}
+
+func testOffsetWithAnEpochBeyondTheEnd(f *consumeFixture, k *apacheKafka) {
+	tp := k.newTopic(f.t, 1)
+	tp.publish(events("skipped", 20)...)
+	var offsets kadm.Offsets
+	offsets.AddOffset(tp.name, 0, 1000, 0)
+	testenv.EventuallyWithin(f.t, limit, "the offset is committed", func() bool { return tp.admin.CommitAllOffsets(f.t.Context(), tp.name, offsets) == nil })
+	f.add("enrol", tp).consume()
+	f.awaitStatus("skipped the offsets before 20 of partition 0, because")
+}
+
+// testRewindWhileAnotherGroupReads follows the guide to run a dead letter and one done event again.
+func testRewindWhileAnotherGroupReads(f *consumeFixture, k *apacheKafka) {
+	tp := k.newTopic(f.t, 1)
+	other := newConsumeFixture(f.t) // has no key, so it would run a record that is published again
+	other.add("mail", describedQueue{tp, strings.Replace(tp.source(), "group: ", "group: mail-", 1)}).consume()
+	var fixed atomic.Bool
+	f.around = func(id string, effect func()) int {
+		if id == "poison" && !fixed.Load() {
+			return http.StatusUnprocessableEntity
+		}
+		effect()
+		return http.StatusOK
+	}
+	tp.publish(event("before"), event("poison"), event("after"), event("repeated"))
+	g := f.add("enrol", tp, byID, "tries: 1").consume()
+	f.awaitOutcome("dead", 1)
+	f.awaitEmpty(tp)
+	f.awaitStatus("rewind your group to the dead letter")
+	f.wantExit(f.operate("events", "retry", fmt.Sprintf("kafka/%s/%[1]s:repeated", tp.name), "--reason", "wrong prices", "--yes"), 0)
+	g.Stop(f.t)
+
+	fixed.Store(true)
+	var deadLetter kadm.Offsets
+	deadLetter.AddOffset(tp.name, 0, 1, -1)
+	testenv.EventuallyWithin(f.t, limit, "the group is rewound", func() bool { return tp.admin.CommitAllOffsets(f.t.Context(), tp.name, deadLetter) == nil })
+	g.Start(f.t)
+	tp.publish(event("last"))
+	f.awaitEmpty(tp)
+	f.wantEffects("before", "poison", "after", "repeated", "repeated", "last")
+	other.awaitEffects(5)
+	other.wantEffects("before", "poison", "after", "repeated", "last")
 }
 
 func (tp *topic) setConfig(name, value string) {

@@ -24,6 +24,7 @@ func TestConsume(t *testing.T) {
 			tests := map[string]func(*consumeFixture, brokerQueue){
 				"dead letters": testDeadLetters, "drain": testDrain, "parking": testParking, "killed after parking": testKilledAfterParking,
 				"run of poison messages": testRunOfPoisonMessages,
+				"renamed queue":          func(f *consumeFixture, q brokerQueue) { testRenamedQueue(f, q, b.newQueue(f.t, 2)) },
 			}
 			if name != "sqs" { // SQS moves dead letters itself
 				tests["killed after a dead letter"] = testKilledAfterDeadLetter
@@ -105,6 +106,30 @@ func testDeadLetters(f *consumeFixture, q brokerQueue) {
 	if tries.Load() != 2 {
 		f.t.Errorf("the failing message was tried %d times, want 2", tries.Load())
 	}
+}
+
+// testRenamedQueue moves to a queue or topic that has a copy of a done event.
+func testRenamedQueue(f *consumeFixture, old, renamed brokerQueue) {
+	f.store += "\nstore: sqlite:" + f.dir + "/claims.db"
+	old.publish(event("done"))
+	f.add("enrol", old, byID).consume()
+	f.awaitOutcome("done", 1)
+	f.gate.Stop(f.t)
+
+	renamed.publish(event("done"), event("new"))
+	f.queues = ""
+	f.add("enrol", renamed, byID).consume()
+	f.awaitStatus("if this is a rename")
+	f.gate.Stop(f.t)
+	f.wantEffects("done")
+
+	_, advice, _ := strings.Cut(f.gate.Log("if this is a rename")[0], "set `")
+	advice, _, _ = strings.Cut(advice, "`")
+	f.queues = ""
+	f.add("enrol", renamed, byID, advice).consume()
+	f.awaitOutcome("duplicate", 1)
+	f.awaitOutcome("done", 1)
+	f.wantEffects("done", "new")
 }
 
 func testReject(t *testing.T, b rabbitMQ) {
