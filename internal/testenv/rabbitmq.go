@@ -1,6 +1,7 @@
 package testenv
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"net"
@@ -19,11 +20,12 @@ type RabbitMQServer struct {
 	URL string
 }
 
-// RabbitMQ starts a node for one test, with further lines for its rabbitmq.conf.
+// RabbitMQ starts a node for one test, with further lines for its rabbitmq.conf. It uses the
+// rabbitmq-server that TESTENV_RABBITMQ names, or else Debian's.
 func RabbitMQ(t testing.TB, settings string) *RabbitMQServer {
 	t.Helper()
 	// Avoid Debian's rabbitmq-server wrapper, which starts the system-wide node.
-	server, err := program("/usr/lib/rabbitmq/bin/rabbitmq-server", "rabbitmq-server", "rabbitmq-server")
+	server, err := program(cmp.Or(os.Getenv("TESTENV_RABBITMQ"), "/usr/lib/rabbitmq/bin/rabbitmq-server"), "rabbitmq-server", "rabbitmq-server")
 	if err != nil {
 		t.Fatalf("testenv: %v", err)
 	}
