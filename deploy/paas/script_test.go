@@ -173,39 +173,57 @@ func TestApachesStopSignalReachesTheApp(t *testing.T) {
 
 // A container ends with its script, so an early exit would kill the app's running requests.
 func TestSecondSignalDoesNotEndTheWaitForTheApp(t *testing.T) {
-	const slowToStop = `trap 'echo app is stopping; exec >/dev/null 2>&1; sleep 2; touch finished; exit' TERM
-echo app started
-while sleep 0.1; do :; done`
-	dir := install(t, "")
-	script := testenv.Run(t, testenv.Command{
-		Name: "behind-oncegate", Path: "bash", Args: []string{"behind-oncegate", "sh", "-c", slowToStop},
-		Dir: dir, Env: []string{fmt.Sprint("PORT=", testenv.Port(t)), "PATH=" + os.Getenv("PATH")},
-	})
-	waitForOutput(t, script, "app started")
+	t.Parallel()
+	script := startWithImitations(t, testenv.Port(t), "", "slow-to-stop")
+	waitForOutput(t, script.Process, "started")
 	script.Signal(t, syscall.SIGTERM)
-	waitForOutput(t, script, "app is stopping")
+	wantToOutlastASignal(t, script)
+}
+
+// If a platform signals every process, the app may exit before the script receives its signal.
+func TestSignalAfterTheAppsExitDoesNotEndTheWaitForOncegate(t *testing.T) {
+	t.Parallel()
+	port := testenv.Port(t)
+	listen(t, port)
+	script := startWithImitations(t, port, "", "sh", "-c", "until [ -e started ]; do sleep 0.1; done")
+	wantToOutlastASignal(t, script)
+}
+
+// wantToOutlastASignal signals the script while it waits for the imitation slow-to-stop.
+func wantToOutlastASignal(t *testing.T, script imitated) {
+	t.Helper()
+	waitForOutput(t, script.Process, "is stopping")
 	script.Signal(t, syscall.SIGTERM)
 	script.Wait(t, testenv.WaitLimit)
-	if _, err := os.Stat(filepath.Join(dir, "finished")); err != nil {
-		t.Errorf("the script exited before the app finished: %v", err)
+	if _, err := os.Stat(filepath.Join(script.dir, "finished")); err != nil {
+		t.Errorf("the script exited before the program had finished: %v", err)
 	}
 }
 
-// imitations stand in for Thruster and oncegate, and print how they were started.
+// imitations stand in for the programs that the script starts.
 var imitations = map[string]string{
-	"thrust": `echo "thrust starts $*"; exec "$@"`,
-	"oncegate": `trap 'echo oncegate stopped; exit' TERM
-echo "oncegate $*."
-[ "$3" != "${FAIL_WITH:-none}" ] || exit 3
+	"thrust":   `echo "thrust starts $*"; PORT=${TARGET_PORT:-$PORT} exec "$@"`,
+	"bundle":   `shift; exec "$@"`,
+	"runner":   `echo "runner starts $*"`,
+	"oncegate": `echo "oncegate $1"; [ "$1" = init ] || exec slow-to-stop`,
+	"slow-to-stop": `trap 'echo is stopping; exec >/dev/null 2>&1; sleep 2; touch finished; exit' TERM
+touch started
+echo started
 while sleep 0.1; do :; done`,
 }
 
-// startWithImitations runs the script, which gives the app only a second to start on appPort.
-func startWithImitations(t *testing.T, appPort int, env string, command ...string) *testenv.Process {
+// An imitated is a running script, with the folder in which it runs.
+type imitated struct {
+	*testenv.Process
+	dir string
+}
+
+// startWithImitations runs the script, which expects the app on appPort within a second.
+func startWithImitations(t *testing.T, appPort int, env string, command ...string) imitated {
 	t.Helper()
 	dir := t.TempDir()
 	files := map[string]string{
-		"behind-oncegate": strings.NewReplacer("app_port=9178", fmt.Sprint("app_port=", appPort), "slowest_start=300", "slowest_start=1").
+		"behind-oncegate": strings.NewReplacer("app_port=9178", fmt.Sprint("app_port=", appPort), "slow_start=60", "slow_start=1").
 			Replace(readFile(t, "behind-oncegate")),
 	}
 	for name, text := range imitations {
@@ -216,49 +234,64 @@ func startWithImitations(t *testing.T, appPort int, env string, command ...strin
 			t.Fatal(err)
 		}
 	}
-	return testenv.Run(t, testenv.Command{
+	defaults := []string{fmt.Sprint("PORT=", testenv.Port(t)), "PATH=" + os.Getenv("PATH"), "TMPDIR=" + dir}
+	return imitated{testenv.Run(t, testenv.Command{
 		Name: "behind-oncegate", Path: "bash", Args: append([]string{"behind-oncegate"}, command...), DeathSignal: syscall.SIGTERM,
-		Dir: dir, Env: append(strings.Fields(env), fmt.Sprint("PORT=", testenv.Port(t)), "PATH="+os.Getenv("PATH")),
-	})
+		Dir: dir, Env: append(defaults, strings.Fields(env)...),
+	}), dir}
 }
 
 func TestScriptRunsBehindThruster(t *testing.T) {
 	port := testenv.Port(t)
-	for name, c := range map[string]struct {
-		env, command string
-		wantBehind   bool
-	}{
-		"first word":          {"", "./thrust", true},
-		"after a wrapper":     {"", "env thrust", true},
-		"app's port":          {fmt.Sprint("HTTP_PORT=", port), "./thrust", false},
-		"app's port, by env":  {"", fmt.Sprintf("env HTTP_PORT=%d thrust", port), false},
-		"the platform's port": {"HTTP_PORT=80", "./thrust", true},
+	withPort := strings.NewReplacer("9178", fmt.Sprint(port)).Replace
+	const moved, alone = `thrust starts \S+ behind-oncegate true\n`, `thrust starts true`
+	for name, c := range map[string]struct{ env, command, want string }{
+		"first word":           {"", "./thrust true", moved},
+		"after wrappers":       {"", "env A=b bundle exec thrust true", moved},
+		"on the public port":   {"HTTP_PORT=80", "thrust true", moved},
+		"with the agent":       {"", "--agent thrust true", `thrust starts \S+ behind-oncegate --agent true\n`},
+		"on the app's port":    {"HTTP_PORT=9178", "thrust true", alone},
+		"with its long name":   {"THRUSTER_HTTP_PORT=9178", "thrust true", alone},
+		"with a target":        {"TARGET_PORT=9178", "thrust true", alone},
+		"with a long target":   {"THRUSTER_TARGET_PORT=9178", "thrust true", alone},
+		"with a target by env": {"", "env TARGET_PORT=9178 thrust true", alone},
+		"with the app's flag":  {"", "thrust true -p 9178", alone},
+		"with an address":      {"ONCEGATE_LISTEN=127.0.0.1:0", "thrust true", alone},
+		"an app of that name":  {"", "runner -m thrust serve", `runner starts -m thrust serve\n`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			script := startWithImitations(t, port, c.env, append(strings.Fields(c.command), "sh", "-c", app)...)
-			waitForOutput(t, script, "thrust starts")
-			output := string(script.Output().Bytes())
-			if got := regexp.MustCompile(`thrust starts .*behind-oncegate sh -c`).MatchString(output); got != c.wantBehind {
-				t.Errorf("Thruster started the script: %v, want %v. The output is:\n%s", got, c.wantBehind, output)
+			script := startWithImitations(t, port, withPort(c.env), strings.Fields(withPort(c.command))...)
+			script.Wait(t, testenv.WaitLimit)
+			waitForOutput(t, script.Process, " starts ")
+			if got := script.Output().Bytes(); !regexp.MustCompile(c.want).Match(got) {
+				t.Errorf("want a match of %q in:\n%s", c.want, got)
 			}
 		})
 	}
 }
 
-// An app that ignores PORT looks like a slow one, and only a running oncegate can report that it is bypassed.
-func TestOncegateWaitsOnAPrivatePortForASlowApp(t *testing.T) {
-	for name, env := range map[string]string{"it runs": "", "it fails": "FAIL_WITH=--listen"} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			port := testenv.Port(t)
-			script := startWithImitations(t, port, env, "sh", "-c", app)
-			waitForOutput(t, script, "oncegate serve --keep-serving --listen 127.0.0.1:0.")
-			listen(t, port)
-			waitForOutput(t, script, "oncegate serve --keep-serving.")
-			script.Signal(t, syscall.SIGTERM)
-			if got := script.Wait(t, testenv.WaitLimit); got != 0 {
-				t.Errorf("exit status after SIGTERM = %d, want 0", got)
-			}
-		})
+// With "rails server -p 3000", the app takes the port that Thruster would have given to oncegate.
+func TestAppOnThrustersTargetKeepsRunning(t *testing.T) {
+	t.Parallel()
+	target := testenv.Port(t)
+	script := startWithImitations(t, testenv.Port(t), fmt.Sprint("ONCEGATE_ROUTES=stripe=/hook TARGET_PORT=", target), "thrust", "sh", "-c", app)
+	waitForOutput(t, script.Process, "waiting for the app")
+	listen(t, target)
+	waitForOutput(t, script.Process, "the app listens on oncegate's port")
+	waitForOutput(t, script.Process, "the app still does not listen")
+}
+
+// An app that ignores PORT looks like a slow one. Until it listens, oncegate must not take an inbox's events.
+func TestSlowAppIsReportedAndAwaited(t *testing.T) {
+	t.Parallel()
+	port := testenv.Port(t)
+	script := startWithImitations(t, port, "", "sh", "-c", app)
+	testenv.Eventually(t, "the script has reported twice", func() bool {
+		return strings.Count(string(script.Output().Bytes()), "if it ignores PORT, "+bypass) >= 2
+	})
+	if got := string(script.Output().Bytes()); strings.Contains(got, "oncegate serve") {
+		t.Errorf("oncegate started before the app listened:\n%s", got)
 	}
+	listen(t, port)
+	waitForOutput(t, script.Process, "oncegate serve")
 }
