@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
+	"io/fs"
 	"net"
 	"os"
 	"path/filepath"
@@ -20,7 +22,7 @@ import (
 // that other commands do not have. It therefore offers them on a Unix socket in its state
 // directory. A file would put secrets on disk, and would outlive the server.
 const (
-	sourcesSocket  = "serve.sock"
+	sourcesSockets = "serve*.sock" // servers that overlap during a deploy each have their own
 	sourcesTimeout = 5 * time.Second
 	maxSources     = 4 << 20 // bytes
 )
@@ -54,7 +56,15 @@ func existingPath(name string) string {
 
 // offer sends s to the commands that this user runs, until stop is called.
 func (s sources) offer(stateDir string) (stop func(), err error) {
-	path := filepath.Join(stateDir, sourcesSocket)
+	path := filepath.Join(stateDir, "serve.sock")
+	for n := 2; ; n++ {
+		conn, err := net.DialTimeout("unix", path, sourcesTimeout)
+		if err != nil {
+			break
+		}
+		conn.Close()
+		path = filepath.Join(stateDir, fmt.Sprintf("serve%d.sock", n))
+	}
 	_ = os.Remove(path) // left by a killed server; Listen reports any problem
 	listener, err := net.Listen("unix", path)
 	if err != nil {
@@ -97,8 +107,14 @@ func withRunning(o configfile.Options) configfile.Options {
 	if dir, err := os.Stat(stateDir); err != nil || untrusted.OwnedByOther(dir) {
 		return o
 	}
-	conn, err := net.DialTimeout("unix", filepath.Join(stateDir, sourcesSocket), sourcesTimeout)
-	if err != nil {
+	var conn net.Conn
+	sockets, _ := fs.Glob(os.DirFS(stateDir), sourcesSockets) // the pattern is valid
+	for _, name := range slices.Backward(sockets) {
+		if conn, err = net.DialTimeout("unix", filepath.Join(stateDir, name), sourcesTimeout); err == nil {
+			break
+		}
+	}
+	if conn == nil {
 		return o
 	}
 	defer conn.Close()

@@ -47,3 +47,27 @@ func TestServerDoesNotVouchForFilesThatItFound(t *testing.T) {
 		t.Errorf("PathFound = %v and EnvFileFound = %v, want both to be true", o.PathFound, o.EnvFileFound)
 	}
 }
+
+// During a deploy, two containers can share a state directory, and either may be the one that stays.
+func TestCommandsFindTheServerThatOutlivesAnother(t *testing.T) {
+	for stays, name := range []string{"the old one", "the new one"} {
+		t.Run(name, func(t *testing.T) {
+			dir := testenv.CallersDir(t)
+			listen := []string{"ONCEGATE_LISTEN=:1", "ONCEGATE_LISTEN=:2"}
+			var stops []func()
+			for _, variable := range listen {
+				stop, err := sources{Env: []string{variable}}.offer(dir)
+				if err != nil {
+					t.Fatal(err)
+				}
+				stops = append(stops, stop)
+			}
+			stops[1-stays]()
+			defer stops[stays]()
+			got := withRunning(configfile.Options{Env: []string{"ONCEGATE_STATE_DIR=" + dir}}).Env
+			if !slices.Contains(got, listen[stays]) {
+				t.Errorf("got the variables %q, want %s among them", got, listen[stays])
+			}
+		})
+	}
+}
