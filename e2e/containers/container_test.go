@@ -52,9 +52,21 @@ func (s *site) build(t *testing.T) {
 // deploy replaces the container and its disk. An empty command selects the image's own.
 func (s *site) deploy(t *testing.T, command string, variables ...string) {
 	t.Helper()
+	s.deployOnPort(t, 8080, command, variables...)
+}
+
+// deployOnPaaS gives the instance a PORT other than oncegate's default.
+func (s *site) deployOnPaaS(t *testing.T, command string, variables ...string) {
+	t.Helper()
+	const port = 23456
+	s.deployOnPort(t, port, command, append(variables, fmt.Sprint("PORT=", port))...)
+}
+
+func (s *site) deployOnPort(t *testing.T, port int, command string, variables ...string) {
+	t.Helper()
 	flags := strings.Join(append([]string{"--env-file app.env"}, variables...), " --env ")
 	s.run(t, fmt.Sprintf("docker stop %s || true; docker rm --force %[1]s", s.name))
-	s.run(t, fmt.Sprintf("docker run --detach --stop-timeout 30 --name %s --publish %d:8080 %s %[1]s %[4]s", s.name, s.port, flags, command))
+	s.run(t, fmt.Sprintf("docker run --detach --stop-timeout 30 --name %s --publish %d:%d %s %[1]s %[5]s", s.name, s.port, port, flags, command))
 }
 
 func TestContainer(t *testing.T) {
@@ -158,47 +170,52 @@ func TestContainerKeepsPagesWithOpenBasedir(t *testing.T) {
 	}
 }
 
-// newPaaSSite returns a site whose image contains the files that the guide adds for a PaaS.
-func newPaaSSite(t *testing.T) *site {
-	guide := readGuide(t, "PaaS")
-	s := newContainerSite(t, "paas", "*")
-	s.add(t, "nginx.conf", guide["nginx"][0])
+// addPrograms runs a guide's commands that put oncegate and its start script into the folder bin.
+func (s *site) addPrograms(t *testing.T, guide string) {
 	// Take the program from the image, which has already been built.
 	const copyProgram = "docker cp $(docker create oncegate:0.1.0):/usr/bin/oncegate bin"
-	s.run(t, regexp.MustCompile(`.* go build .*`).ReplaceAllLiteralString(guide["sh"][0], copyProgram))
+	commands := readSection(t, guide, "Add oncegate")["sh"][0]
+	s.run(t, regexp.MustCompile(`.* go build .*`).ReplaceAllLiteralString(commands, copyProgram))
+}
+
+// newPaaSSite returns a site whose image contains the files that the guide adds for a PaaS.
+func newPaaSSite(t *testing.T) *site {
+	s := newContainerSite(t, "paas", "*")
+	s.add(t, "nginx.conf", readSection(t, "paas.md", "PHP")["nginx"][0])
+	s.addPrograms(t, "paas.md")
 	s.build(t)
 	return s
 }
 
 func TestPaaS(t *testing.T) {
 	t.Parallel()
-	guide := readGuide(t, "PaaS")
+	guide := readSection(t, "paas.md", "PHP")
 	web := strings.TrimPrefix(guide["text"][0], "web: ")
 	webAlone := strings.TrimPrefix(web, "bin/behind-oncegate ")
 	s := newPaaSSite(t)
-	s.deploy(t, webAlone)
+	s.deployOnPaaS(t, webAlone)
 	s.recordAlone(t)
 
 	s.add(t, "app.env", guide["ini"][0])
-	s.deploy(t, web)
+	s.deployOnPaaS(t, web)
 	s.wantSamePages(t, allPages)
 	observed := s.wantRuns(t, 2)
-	inOneOff := oneOff + s.name + " sh -ec '" + guide["sh"][1] + "'"
+	inOneOff := oneOff + s.name + " sh -ec '" + guide["sh"][0] + "'"
 	s.waitFor(t, inOneOff, readyToEnforce)
 	wantTexts(t, s.run(t, inOneOff), observed.ID)
 
 	s.add(t, "app.env", s.notifications(t, guide["ini"][1]), guide["ini"][2])
 	web = strings.TrimPrefix(guide["text"][1], "web: ")
-	s.deploy(t, web)
+	s.deployOnPaaS(t, web)
 	s.wantSamePages(t, allPages)
-	wantTexts(t, s.run(t, s.inside(guide["sh"][2])), "fresh", "replay")
+	wantTexts(t, s.run(t, s.inside(guide["sh"][1])), "fresh", "replay")
 	done := s.wantRuns(t, 1)
 	s.waitFor(t, inOneOff, protected)
 	wantTexts(t, s.run(t, s.inside("bin/oncegate doctor")), agentWorks)
 	s.wantNoNotification(t)
 
 	// An app that lists its load balancer needs one more address.
-	s.deploy(t, web, "TRUSTED_PROXIES="+balancerIP+",127.0.0.2")
+	s.deployOnPaaS(t, web, "TRUSTED_PROXIES="+balancerIP+",127.0.0.2")
 	s.wantSamePages(t, allPages)
 	s.wantReplay(t, done)
 
@@ -208,26 +225,26 @@ func TestPaaS(t *testing.T) {
 		t.Error("the instance exited with status 0")
 	}
 
-	s.deploy(t, web, "STRIPE_WEBHOOK_SECRET=")
+	s.deployOnPaaS(t, web, "STRIPE_WEBHOOK_SECRET=")
 	s.wantOnlyWebhooksToFail(t)
 	s.waitForNotification(t, "STRIPE_WEBHOOK_SECRET")
 
-	s.deploy(t, web, "ONCEGATE_ROUTES=strpie=/stripe/webhook")
+	s.deployOnPaaS(t, web, "ONCEGATE_ROUTES=strpie=/stripe/webhook")
 	s.wantOnlyWebhooksToFail(t)
 
 	const acceptFsync = "ONCEGATE_STORE_ACCEPT_RISKS=fsync"
 	withoutFsync := "ONCEGATE_STORE='" + postgres(t, "fsync=off").String() + "'"
-	s.deploy(t, web, withoutFsync)
+	s.deployOnPaaS(t, web, withoutFsync)
 	s.wantOnlyWebhooksToFail(t)
 	wantTexts(t, s.run(t, s.logs), acceptFsync)
 	// The emergency stop does not need a usable store.
-	s.deploy(t, web, withoutFsync, emergencyStop(t))
+	s.deployOnPaaS(t, web, withoutFsync, emergencyStop(t))
 	s.wantTurnedOff(t)
-	s.deploy(t, web, withoutFsync, acceptFsync)
+	s.deployOnPaaS(t, web, withoutFsync, acceptFsync)
 	s.waitForPages(t)
 	s.wantDuplicatesStopped(t)
 
-	s.deploy(t, webAlone)
+	s.deployOnPaaS(t, webAlone)
 	s.wantSamePages(t, allPages)
 	s.wantRuns(t, 2)
 }
@@ -244,21 +261,21 @@ func TestPaaSWithPortInTheProcfile(t *testing.T) {
 	inShell := func(command string) string { return "sh -c '" + command + "'" }
 	s := newPaaSSite(t)
 	logs := "docker logs " + s.name + " 2>&1"
-	s.deploy(t, inShell(webAlone))
+	s.deployOnPaaS(t, inShell(webAlone))
 	s.recordAlone(t)
 
 	// While oncegate only observes, the mistake must not take the site down.
-	s.add(t, "app.env", readGuide(t, "PaaS")["ini"][0])
-	s.deploy(t, inShell(web))
+	s.add(t, "app.env", readSection(t, "paas.md", "PHP")["ini"][0])
+	s.deployOnPaaS(t, inShell(web))
 	s.waitFor(t, logs, advice)
 	s.wantSamePages(t, ordinaryPages)
 	s.wantRuns(t, 2)
 
-	s.deploy(t, inShell(web), enforce)
+	s.deployOnPaaS(t, inShell(web), enforce)
 	s.waitFor(t, logs, advice)
 	s.waitFor(t, "docker inspect --format '{{.State.Status}} {{.State.ExitCode}}' "+s.name, "exited 1")
 
-	s.deploy(t, inShell(strings.Replace(web, "$PORT", "9178", 1)), enforce)
+	s.deployOnPaaS(t, inShell(strings.Replace(web, "$PORT", "9178", 1)), enforce)
 	s.waitForGate(t)
 	s.wantDuplicatesStopped(t)
 }

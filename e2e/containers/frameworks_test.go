@@ -121,21 +121,60 @@ func TestExpressOnAPaaS(t *testing.T) {
 	s.add(t, "app.env", "DATABASE_URL="+database.String())
 	deploy := func(command string) {
 		s.build(t)
-		s.deploy(t, command)
+		s.deployOnPaaS(t, command)
 	}
+	s.replace(t, "server.js", "  .post(", slowHandler+"  .post(")
 	deploy(strings.TrimPrefix(web, "bin/behind-oncegate "))
 	s.recordAlone(t)
+	s.wantHandlerToOutlastSignals(t)
 
-	// Take the program from the image, which has already been built.
-	const copyProgram = "docker cp $(docker create oncegate:0.1.0):/usr/bin/oncegate bin"
-	s.run(t, regexp.MustCompile(`.* go build .*`).ReplaceAllLiteralString(guide["sh"][0], copyProgram))
+	s.addPrograms(t, "paas.md")
 	s.add(t, "app.env", s.configureExpress(t, "http://127.0.0.1:9178"))
-	s.add(t, "oncegate.yaml", guide["yaml"][0])
+	s.add(t, "oncegate.yaml", readSection(t, "paas.md", "Rails, Django, Node or Spring")["yaml"][0])
 	deploy(web)
 
 	operate := func(commands string) string {
 		return "oncegate() { docker exec --interactive " + s.name + ` bin/oncegate "$@"; }` + "\n" + commands
 	}
 	s.observeAndEnforce(t, operate, func() { deploy(web) })
+	slow := s.wantHandlerToOutlastSignals(t)
+	deploy(web)
+	s.waitForGate(t)
+	s.wantReplay(t, slow)
 	s.stopInAnEmergency(t, func() { deploy(web) })
+}
+
+// slowHandler makes Express delay a slow event until the file /tmp/finish exists.
+const slowHandler = `  .use(express.json(), async (request, response, next) => {
+    while (request.body?.slow && !fs.existsSync("/tmp/finish")) {
+      fs.writeFileSync("/tmp/started", "");
+      await new Promise((resolve) => setTimeout(resolve, 100));
+    }
+    next();
+  })
+`
+
+// newSlowEvent returns an event whose handler waits for the test.
+func (s *site) newSlowEvent() harness.Event {
+	e := s.newEvent()
+	e.Body = append([]byte(`{"slow": true,`), e.Body[1:]...)
+	return e
+}
+
+// wantHandlerToOutlastSignals stops an instance as Heroku may: every process receives SIGTERM twice.
+// It returns the event that was running.
+func (s *site) wantHandlerToOutlastSignals(t *testing.T) harness.Event {
+	t.Helper()
+	e := s.newSlowEvent()
+	response := make(chan harness.Response, 1)
+	go func() { response <- s.deliver(providerIP, harness.WebhookPath, e) }()
+	s.waitFor(t, "docker exec "+s.name+" ls /tmp", "started")
+	// The target -1 is every process except the caller and process 1. The pause exceeds the second
+	// in which oncegate ignores all signals.
+	out, _ := s.try("docker exec " + s.name + " sh -c 'for i in 1 2; do kill -TERM 1 -1; sleep 2; done; touch /tmp/finish'")
+	if got := <-response; !got.OK() {
+		t.Errorf("the running delivery: got %v, want a success\n%s", got, out)
+	}
+	s.waitFor(t, "docker inspect --format '{{.State.Status}} {{.State.ExitCode}}' "+s.name, "exited 0")
+	return e
 }

@@ -2,4 +2,4 @@ FROM localhost/base
 COPY heroku-php-nginx /bin
 COPY . .
 USER www-data
-ENV HOME=/tmp PORT=8080
+ENV HOME=/tmp
