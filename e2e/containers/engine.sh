@@ -2,13 +2,13 @@
 
 work=/run/test
 
-# download_docker unpacks Docker from Debian's testing suite, because Debian 12's is too old for
-# Compose. It installs nothing on the machine.
-download_docker() {
-	local dir=$packages/debian mirror
-	[[ ! -e $dir/complete ]] || return 0
+# unpack_debian FOLDER PACKAGE... unpacks packages of Debian's testing suite, with their dependencies,
+# into FOLDER/root. It installs nothing on the machine.
+unpack_debian() {
+	local dir=$1 mirror
+	shift
 	rm -rf "$dir"
-	mkdir -p "$dir"/{bin,apt/{lists/partial,cache/archives/partial,parts}}
+	mkdir -p "$dir"/apt/{lists/partial,cache/archives/partial,parts}
 	mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' 'Created-By: Packages' | grep -v security | sed -n 1p)
 	echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror forky main" >"$dir/apt/sources.list"
 	# An empty status file makes apt download every dependency, including libc.
@@ -17,10 +17,19 @@ download_docker() {
 		-o "Dir::Etc::sourcelist=$dir/apt/sources.list" -o "Dir::Etc::sourceparts=$dir/apt/parts"
 		-o "Dir::State::lists=$dir/apt/lists" -o "Dir::State::status=$dir/apt/status" -o "Dir::Cache=$dir/apt/cache")
 	"${apt[@]}" update
-	"${apt[@]}" install --yes --download-only --no-install-recommends docker.io docker-cli containerd crun patchelf
+	"${apt[@]}" install --yes --download-only --no-install-recommends "$@"
 	for package in "$dir"/apt/cache/archives/*.deb; do
 		dpkg --extract "$package" "$dir/root"
 	done
+	rm -r "$dir/apt"
+}
+
+# download_docker does not use Debian 12's Docker, which is too old for Compose.
+download_docker() {
+	local dir=$packages/debian
+	[[ ! -e $dir/complete ]] || return 0
+	unpack_debian "$dir" docker.io docker-cli containerd crun patchelf
+	mkdir "$dir/bin"
 
 	local libraries=("$dir"/root/usr/lib/*-linux-gnu) loader program
 	loader=$(find "$libraries" -name 'ld-linux-*' -print -quit)
@@ -31,7 +40,6 @@ download_docker() {
 		"${patchelf[@]}" --set-interpreter "$loader" "$dir/bin/$program"
 		"${patchelf[@]}" --force-rpath --set-rpath "$libraries" "$dir/bin/$program"
 	done
-	rm -r "$dir/apt"
 	touch "$dir/complete"
 }
 
