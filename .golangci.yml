@@ -1,7 +1,7 @@
 version: "2"
 
 run:
-  build-tags: [integration, sdks, currentstores, gitea]
+  build-tags: [integration, sdks, currentstores, gitea, browsers]
 
 linters:
   default: none

@@ -52,7 +52,7 @@ func newBrowser(t *testing.T) *rod.Browser {
 	args := []string{
 		"--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update",
 		"--disable-sync", "--disable-extensions", "--disable-dev-shm-usage", "--hide-scrollbars", "--no-startup-window", "--no-proxy-server",
-		"--disable-features=BackForwardCache,SpareRendererForSitePerProcess",
+		"--disable-features=SpareRendererForSitePerProcess",
 		"--host-resolver-rules=MAP " + otherSite + " 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
 		"--log-level=3", "--user-data-dir=" + dir, "--remote-debugging-port=" + port,
 	}
