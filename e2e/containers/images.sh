@@ -55,7 +55,8 @@ import_node() {
 import_proxies() {
 	local root=$work/proxies
 	install -D -t "$root/bin" "$packages"/conda/bin/{traefik,caddy}
-	copy_libraries "$root" "$root"/bin/*
+	# Both programs need the loader, although ldd calls them static.
+	copy_libraries "$root" /bin/bash
 	tar -C "$root" -c . | docker import --change 'ENV PATH=/bin HOME=/' - localhost/proxies
 }
 
