@@ -37,6 +37,8 @@ spec:
         ports:
         - {name: oncegate-health, containerPort: 9180}
         env:
+        # consume does not open this port, but it must differ from the app's. The image's default is 8080.
+        - {name: ONCEGATE_LISTEN, value: ":9179"}
         - name: ONCEGATE_STORE
           valueFrom: {secretKeyRef: {name: oncegate, key: store}}
         # Reject a SQLite store, which pods cannot share.
