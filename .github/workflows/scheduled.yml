@@ -16,7 +16,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suite: [bad-days, bad-days-brokers, bench-check, cluster, containers, current-stores, dist-check, faults, fleet, flood, fuzz, gitea, kafka, large, model, mutations, mysql, races, sdks, secrets, servers, upgrade, urls, whole]
+        suite: [bad-days, bad-days-brokers, bench-check, browsers, cluster, containers, current-stores, dist-check, faults, fleet, flood, fuzz, gitea, kafka, large, model, mutations, mysql, races, sdks, secrets, servers, upgrade, urls, whole]
     steps:
       - uses: actions/checkout@v5
         with:
