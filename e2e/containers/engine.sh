@@ -44,8 +44,8 @@ download_docker() {
 }
 
 download_compose_and_traefik() {
-	[[ -x $packages/conda/bin/traefik ]] ||
-		micromamba create --quiet --yes --prefix "$packages/conda" --channel conda-forge docker-compose traefik
+	[[ -x $packages/conda/bin/caddy ]] ||
+		micromamba create --quiet --yes --prefix "$packages/conda" --channel conda-forge docker-compose traefik 'caddy>=2.11.2'
 }
 
 # isolate keeps Docker from changing the machine. It must run in private namespaces, whose end
