@@ -43,6 +43,8 @@ func TestReplicasBehindOneAddress(t *testing.T) {
 
 	tb.follow("Overview", "Store and replicas")
 	tb.waitFor("This replica crashed")
+	tb.reload() // the new line has moved those below it, which counts as a layout shift
+	tb.shows("This replica crashed")
 	tb.check()
 	tb.follow("Overview")
 	tb.shows("went missing in the last hour")
