@@ -270,6 +270,32 @@ func TestScriptRunsBehindThruster(t *testing.T) {
 	}
 }
 
+// If oncegate did not trust Thruster, the app would take every visitor for a local one.
+func TestScriptRunsBehindThrusterOnlyIfOncegateTrustsIt(t *testing.T) {
+	const moved, alone = `thrust starts \S+ behind-oncegate true\n`, `(?s)add 127.0.0.1 and ::1 to trusted_proxies.*thrust starts true`
+	for name, c := range map[string]struct{ config, variable, want string }{
+		"no list":               {config: "mode: enforce\n", want: moved},
+		"in the file":           {config: "trusted_proxies:\n  - 10.0.0.0/8\n  - '::1'\n", want: moved},
+		"missing from the file": {config: "trusted_proxies: [10.0.0.0/8] # not ::1\n", want: alone},
+		"in the variable":       {config: "trusted_proxies: [10.0.0.0/8]\n", variable: "10.0.0.0/8,::1", want: moved},
+		"not in the variable":   {config: "trusted_proxies: ['::1']\n", variable: "10.0.0.0/8", want: alone},
+	} {
+		t.Run(name, func(t *testing.T) {
+			file := filepath.Join(t.TempDir(), "oncegate.yaml")
+			if err := os.WriteFile(file, []byte(c.config), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			env := "ONCEGATE_CONFIG=" + file + " ONCEGATE_TRUSTED_PROXIES=" + c.variable
+			script := startWithImitations(t, testenv.Port(t), env, "thrust", "true")
+			script.Wait(t, testenv.WaitLimit)
+			waitForOutput(t, script.Process, " starts ")
+			if got := script.Output().Bytes(); !regexp.MustCompile(c.want).Match(got) {
+				t.Errorf("want a match of %q in:\n%s", c.want, got)
+			}
+		})
+	}
+}
+
 // With "rails server -p 3000", the app takes the port that Thruster would have given to oncegate.
 func TestAppOnThrustersTargetKeepsRunning(t *testing.T) {
 	t.Parallel()
