@@ -228,7 +228,10 @@ func (s kamalSite) deployDuringSlowHandler(t *testing.T) {
 
 func (s kamalSite) backUpAndRestore(t *testing.T) {
 	guide := readKamalGuide(t, "Back up and restore")
-	backUp, restore := guide["sh"][0], guide["sh"][1]
+	backUp, saveKey, restore := guide["sh"][0], guide["sh"][1], guide["sh"][2]
+	const key = "storage/oncegate/credentials.key"
+	keySum := s.run(t, s.inside("sha256sum "+key))
+	s.run(t, saveKey)
 	done := s.wantRuns(t, 1)
 	s.run(t, s.operate("oncegate inbox pause github --reason backup"))
 	s.sendToInbox(t, "pending", false)
@@ -250,12 +253,13 @@ func (s kamalSite) backUpAndRestore(t *testing.T) {
 		undo := s.configure(t, guide["yaml"][0])
 		s.run(t, boot)
 		forgotten = s.runs(t)
-		s.run(t, s.inside("rm storage/oncegate/oncegate.db*"))
+		s.run(t, s.inside("rm storage/oncegate/oncegate.db* "+key))
 		s.run(t, restore)
 		undo()
 		s.run(t, boot)
 	})
 	s.wantEachOnce(t, slices.DeleteFunc(events, func(id string) bool { return forgotten[id] > 0 }))
+	wantTexts(t, s.run(t, s.inside("sha256sum "+key)), keySum)
 	s.wantReplay(t, done)
 	s.wantPayments(t, done, 1)
 	wantTexts(t, s.run(t, s.operate("oncegate events list --status held --cause restored")), "pending")
