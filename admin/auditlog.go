@@ -142,13 +142,13 @@ func (svc *Service) newBulkEntry(req *Decision) *bulkEntry {
 }
 
 func (b *bulkEntry) count(ctx context.Context, outcomes []Outcome) {
-	var skipped []Outcome
+	var skipped []deliverylog.Entry
 	for _, o := range outcomes {
 		o.CountIn(&b.totals.Counts)
 		if o.audited != nil {
 			b.newer++
 		} else if !o.stopped && !o.Failed() {
-			skipped = append(skipped, o)
+			skipped = append(skipped, b.skippedEntry(&o))
 		}
 	}
 	b.writeSkipped(ctx, skipped)
@@ -157,16 +157,14 @@ func (b *bulkEntry) count(ctx context.Context, outcomes []Outcome) {
 	}
 }
 
-// writeSkipped gives each of the skipped events an entry, unless only one event was selected.
-func (b *bulkEntry) writeSkipped(ctx context.Context, skipped []Outcome) {
-	if len(skipped) == 0 || b.totals.Selected == 1 {
+// writeSkipped saves the entries of skipped events, unless only one event was selected.
+func (b *bulkEntry) writeSkipped(ctx context.Context, entries []deliverylog.Entry) {
+	if len(entries) == 0 || b.totals.Selected == 1 {
 		return
 	}
 	var refs []Ref
-	var entries []deliverylog.Entry
-	for _, o := range skipped {
-		refs = append(refs, o.Ref())
-		entries = append(entries, b.skippedEntry(&o))
+	for _, e := range entries {
+		refs = append(refs, Ref{Scope: e.Key.Scope, Digest: e.Key.Digest})
 	}
 	// Read the keys only now, so that an event that was forgotten during the retry stays forgotten.
 	limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), statusTimeout)
@@ -191,6 +189,8 @@ func (b *bulkEntry) skippedEntry(o *Outcome) deliverylog.Entry {
 		result = RetryChanged
 	case o.Code == codeSkipped:
 		result = RetryUnconfirmed
+	case o.Needs == nil: // the error may name another event, whose key would then outlive a forget
+		why = "rejected: the event could not be retried; preview a retry to see why"
 	}
 	details := deliverylog.Details{Who: b.entry.Who, Why: b.entry.Why, Ended: string(result), Detail: why}
 	e := deliverylog.NewDecision(deliverylog.Entry{Key: b.svc.keyOf(o.Ref()), Route: o.Scope, Result: Skipped, Details: details})

@@ -145,6 +145,26 @@ func TestSkipDoesNotRestoreAKeyThatWasForgottenDuringTheRetry(t *testing.T) {
 	})
 }
 
+// The refusal names the sibling, but forgetting that sibling changes only its own entries.
+func TestSkipDoesNotKeepTheKeyOfAForgottenSibling(t *testing.T) {
+	withAuditedShop(t, func(t *testing.T, s *shop) {
+		s.reconfigure(inBatches)
+		s.deliver(429, "e1", "personal")
+		s.reconfigure(inBatches + ", mode: inbox")
+		s.deliverDead("personal")
+		s.reconfigure(inBatches)
+		s.decide(s.decision(admin.ActionRetry, "personal", "e1"), "1 of 2 scheduled, 1 skipped", 1)
+		s.decide(s.decision(admin.ActionForget, "personal"), "1 of 1 succeeded", 0)
+
+		s.wantSkipped("e1:rejected")
+		for _, e := range s.audited(admin.Skipped) {
+			if strings.Contains(e.Error, "personal") {
+				t.Errorf("the audit log says %q, want no forgotten key", e.Error)
+			}
+		}
+	})
+}
+
 func TestUnsentEventsAreCountedApartAndStopTheRetry(t *testing.T) {
 	for name, fail := range map[string]func(*shop){
 		"the app is down":          func(s *shop) { s.App.Fail(forward.Unreached) },
