@@ -20,6 +20,8 @@ services:
     volumes:
     - oncegate-jobs:/var/lib/oncegate     # if you delete it, jobs can run again
     - oncegate-socket:/run/oncegate
+    depends_on:     # an upgrade then stops the worker first, so that it can report its last job
+      oncegate-files: {condition: service_completed_successfully}
     restart: unless-stopped
 
   worker:
