@@ -20,8 +20,6 @@ services:
     volumes:
     - oncegate-jobs:/var/lib/oncegate     # if you delete it, jobs can run again
     - oncegate-socket:/run/oncegate
-    depends_on:     # an upgrade then stops the worker first, so that it can report its last job
-      oncegate-files: {condition: service_completed_successfully}
     restart: unless-stopped
 
   worker:
@@ -31,7 +29,7 @@ services:
     - oncegate:/oncegate:ro
     - oncegate-socket:/run/oncegate:ro
     depends_on:
-      oncegate: {condition: service_started}
+      oncegate: {condition: service_started, restart: true}     # stop first, or the last job's outcome is lost
       oncegate-files: {condition: service_completed_successfully, restart: true}
     restart: unless-stopped
 

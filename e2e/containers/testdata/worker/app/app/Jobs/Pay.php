@@ -17,6 +17,6 @@ class Pay implements ShouldQueue
     public function handle(): void
     {
         Payment::create(['event' => $this->event, 'amount' => 1]);
-        usleep(300_000);
+        usleep(str_starts_with($this->event, 'slow_') ? 6_000_000 : 300_000);
     }
 }
