@@ -139,7 +139,7 @@ func TestRecipesInFrontOfTheWebServerPassOnTheClient(t *testing.T) {
 	app := newViewApp(t)
 	setting := regexp.MustCompile(`(?:trusted_proxies: \[|TRUSTED_PROXIES=)([^\]\n]*)`)
 	for _, file := range []string{
-		"README.md", "docs/guides/kubernetes.md", "docs/guides/containers.md", "deploy/k8s/examples/laravel/postgres/oncegate.yaml",
+		"README.md", "docs/guides/kubernetes.md", "docs/guides/paas.md", "deploy/k8s/examples/laravel/postgres/oncegate.yaml",
 	} {
 		t.Run(file, func(t *testing.T) {
 			s := app.newSite(t)
