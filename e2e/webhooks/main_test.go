@@ -13,4 +13,6 @@ var (
 	servers testenv.Set
 )
 
-func TestMain(m *testing.M) { os.Exit(binary.Run(m, servers.Run)) }
+func TestMain(m *testing.M) {
+	os.Exit(binary.Run(m, func(m *testing.M) int { return earlier.Run(m, servers.Run) }))
+}

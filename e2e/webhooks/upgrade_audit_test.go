@@ -25,7 +25,7 @@ func TestUpgradeShowsNoSkipAsADecision(t *testing.T) {
 	var old *harness.Binary
 	if *upgradeFrom != "" {
 		stores = append(stores, "PostgreSQL", "MariaDB", "Redis")
-		old = binaryOf(t, *upgradeFrom)
+		old = earlierBinary(t)
 	}
 	for _, store := range stores {
 		t.Run(store, func(t *testing.T) {

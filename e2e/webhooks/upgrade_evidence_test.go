@@ -19,7 +19,7 @@ func TestUpgradeKeepsSignatureEvidence(t *testing.T) {
 	t.Parallel()
 	old, stores := &binary, []string{"SQLite"}
 	if *upgradeFrom != "" {
-		old, stores = binaryOf(t, *upgradeFrom), []string{"SQLite", "PostgreSQL", "MariaDB", "Redis"}
+		old, stores = earlierBinary(t), []string{"SQLite", "PostgreSQL", "MariaDB", "Redis"}
 	}
 	for _, store := range stores {
 		t.Run(store, func(t *testing.T) {

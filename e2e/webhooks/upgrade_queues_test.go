@@ -89,7 +89,7 @@ func TestUpgradeKeepsRenameGuard(t *testing.T) {
 	if *upgradeFrom == "" {
 		t.Skip(`"make long SUITE=upgrade" runs this test`)
 	}
-	old := binaryOf(t, *upgradeFrom)
+	old := earlierBinary(t)
 	for name, releases := range map[string][2]*harness.Binary{"upgrade": {old, &binary}, "downgrade": {&binary, old}} {
 		t.Run(name+" with a renamed group", func(t *testing.T) {
 			s := newConsumerSite(t)

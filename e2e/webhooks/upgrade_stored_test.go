@@ -29,7 +29,7 @@ func TestUpgradeKeepsStoredData(t *testing.T) {
 	directions, stores := []direction{{"restart", &binary, &binary}}, []string{"SQLite"}
 	handovers := map[string]func(h *handover, t *testing.T, writer, reader *harness.Binary){"events": (*handover).testEvents}
 	if *upgradeFrom != "" {
-		old := binaryOf(t, *upgradeFrom)
+		old := earlierBinary(t)
 		directions = []direction{{"upgrade", old, &binary}, {"downgrade", &binary, old}}
 		stores = []string{"SQLite", "PostgreSQL", "MariaDB", "Redis"}
 		handovers["app's credentials"] = (*handover).testAppCredentials

@@ -14,19 +14,32 @@ import (
 
 var upgradeFrom = flag.String("upgrade.from", "", "tag or commit to upgrade from, tested on every store (default: the working tree, on SQLite only)")
 
-// binaryOf returns oncegate as of a tag or commit. It is only used with -upgrade.from.
-func binaryOf(t *testing.T, revision string) *harness.Binary {
+// earlier is the program that -upgrade.from names. The tests share it, because a build takes minutes.
+var (
+	earlier   harness.Binary
+	earlierMu sync.Mutex
+)
+
+// earlierBinary returns oncegate as of the tag or commit in -upgrade.from.
+func earlierBinary(t *testing.T) *harness.Binary {
 	t.Helper()
+	earlierMu.Lock()
+	defer earlierMu.Unlock()
+	if earlier.Tree != "" {
+		return &earlier
+	}
+	revision := *upgradeFrom
 	if out, err := exec.Command("git", "cat-file", "-e", revision+"^{commit}").CombinedOutput(); err != nil {
 		t.Fatalf("cannot find %s in git history; use a full clone, or run `git fetch --unshallow` (%v: %s)", revision, err, out)
 	}
-	old := &harness.Binary{Tree: t.TempDir()}
-	t.Cleanup(func() { old.Remove(t) })
+	tree := t.TempDir()
 	const unpack = `set -o pipefail; git -C ../.. archive "$0" | tar -x -C "$1"`
-	if out, err := exec.Command("bash", "-c", unpack, revision, old.Tree).CombinedOutput(); err != nil {
+	if out, err := exec.Command("bash", "-c", unpack, revision, tree).CombinedOutput(); err != nil {
 		t.Fatalf("cannot unpack %s: %v\n%s", revision, err, out)
 	}
-	return old
+	earlier.Tree = tree
+	earlier.Path(t) // build before the tree is deleted
+	return &earlier
 }
 
 // everyStore returns the URLs of the stores, by name. Redis is shared with other tests.
@@ -40,7 +53,7 @@ func everyStore(t *testing.T) map[string]string {
 func TestUpgradeAndBack(t *testing.T) {
 	old, stores := &binary, map[string]string{"SQLite": "sqlite"}
 	if *upgradeFrom != "" {
-		old, stores = binaryOf(t, *upgradeFrom), everyStore(t)
+		old, stores = earlierBinary(t), everyStore(t)
 	}
 	for name, store := range stores {
 		t.Run(name, func(t *testing.T) {
