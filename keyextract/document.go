@@ -48,7 +48,8 @@ func (doc *Document) reserve(n int) *Error {
 	return nil
 }
 
-// reserveForParser is reserve for the parsers of package delivery.
+// reserveForParser is like reserve, but returns the plain error that the parsers of package
+// delivery expect. It avoids wrapping a nil *Error in a non-nil error.
 func (doc *Document) reserveForParser(n int) error {
 	if err := doc.reserve(n); err != nil {
 		return err

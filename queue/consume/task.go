@@ -32,7 +32,8 @@ type task struct {
 	failures int // attempts that failed
 	counted  int // failures that count towards the queue's tries
 	polls    int // other tries since the last failure
-	// slow is the time of the counted failures that outlasted app_limit, and of the waits after them.
+	// slow is the total duration of the counted failures that exceeded app_limit,
+	// including the wait after each one.
 	slow time.Duration
 
 	outage outage // of the app, at the last failure
